@@ -101,6 +101,10 @@ class MemberSpec:
     member's machine, on which its ports are published and which it advertises. Without
     it, the member uses the cluster's bind address and network.
 
+    `advertised_host` is the host of the client URL that it advertises without a
+    `published_address`: a name of its container, or an address of its machine. If it is
+    empty, that is the host of its peer URL.
+
     `etcd_id`, `volume` and `initial_cluster` are set for members that joined later.
     etcd derives their IDs from the time, so they cannot be predicted. Until it has
     joined, such a member is a learner without an ID.
@@ -129,6 +133,7 @@ class MemberSpec:
     published_address: str = ""
     tls: TlsState | None = None
     external_url: str = ""
+    advertised_host: str = ""
 
     @property
     def waits_to_join(self) -> bool:
@@ -346,9 +351,21 @@ class ClusterSpec:
 
     def client_url(self, member: MemberSpec) -> str:
         """Return the URL that the member advertises to clients."""
-        port = CLIENT_PORT if self.peers_by_name(member) else member.client_port
-        scheme = self.tls_of(member).client_scheme
-        return Endpoint(scheme=scheme, host=self.host_name(member), port=port).url
+        return self.advertised_client(member).url
+
+    def advertised_client(self, member: MemberSpec) -> Endpoint:
+        chosen = "" if member.published_address else member.advertised_host
+        by_name = self.advertises_container if chosen else self.peers_by_name
+        return Endpoint(
+            scheme=self.tls_of(member).client_scheme,
+            host=chosen or self.host_name(member),
+            port=CLIENT_PORT if by_name(member) else member.client_port,
+        )
+
+    def advertises_container(self, member: MemberSpec) -> bool:
+        """Return whether its `advertised_host` is a name on the members' network."""
+        names = self.instance(member), *member.aliases
+        return self.capabilities.networks and member.advertised_host in names
 
     def published_client(self, member: MemberSpec) -> Endpoint:
         """Return the member's client port as published on its host."""
@@ -439,7 +456,7 @@ class ClusterSpec:
         if self.tls == NO_TLS:
             del values["tls"]
         for member in values["members"]:
-            for name in ("published_address", "tls", "external_url"):
+            for name in ("published_address", "tls", "external_url", "advertised_host"):
                 if not member[name]:
                     del member[name]
         return values

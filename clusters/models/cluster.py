@@ -233,6 +233,9 @@ class Member(models.Model):
     published_address = models.GenericIPAddressField(
         _("published address"), null=True, editable=False
     )
+    advertised_host = models.CharField(
+        max_length=253, default="", db_default="", editable=False
+    )
     aliases = models.JSONField(
         _("aliases on the network"), default=list, blank=True, editable=False
     )
@@ -274,6 +277,7 @@ class Member(models.Model):
             role=planned.role,
             address=planned.address or None,
             published_address=planned.published_address or None,
+            advertised_host=planned.advertised_host,
             aliases=list(planned.aliases),
             **columns,
         )
@@ -297,6 +301,7 @@ class Member(models.Model):
             counts=self.counts,
             is_stopped=self.stopped_at is not None,
             published_address=self.published_address or "",
+            advertised_host=self.advertised_host,
             tls=member_tls_from_json(self.tls),
         )
 

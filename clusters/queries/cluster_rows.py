@@ -185,7 +185,7 @@ def _members_of(cluster_id: uuid.UUID) -> QuerySet[Member]:
     rows = Member.objects.filter(cluster=cluster_id).annotate(
         cluster_seen_at=F("cluster__observation__seen_at")
     )
-    return rows.select_related("host", "observation")
+    return rows.select_related("host__observation", "observation")
 
 
 def _prefetch_members(cluster: Cluster) -> None:

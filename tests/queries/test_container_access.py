@@ -8,16 +8,22 @@ import yaml
 from clusters.core.discovery_config import DiscoveryConfig
 from clusters.core.exports.client_networks import join_network_snippet
 from clusters.core.spec import BootstrapMode
-from clusters.queries.clusters.container_access import container_access
-from tests.builders import process_host, spec
+from clusters.queries.clusters import container_access as queries
+from clusters.queries.clusters.locations import client_locations
+from tests.builders import host_candidates, process_host, spec
 
 pytestmark = pytest.mark.quick
+
+
+def container_access(definition):
+    locations = client_locations(definition, host_candidates())
+    return queries.container_access(definition, locations.container)
 
 
 def test_members_are_reached_by_name_on_the_cluster_network():
     access = container_access(spec(name="shop", member_aliases={"etcd2": ("kv",)}))
     assert access.network == "shop-net"
-    assert access.urls == tuple(f"http://etcd{n}:2379" for n in (1, 2, 3))
+    assert access.urls == tuple(f"http://shop-etcd{n}:2379" for n in (1, 2, 3))
     assert access.aliases == ("http://kv:2379",)
     assert access.etcdctl == "docker exec shop-etcd1 etcdctl put hello world"
     assert yaml.safe_load(access.compose) == {
@@ -32,10 +38,10 @@ def test_existing_network_is_named():
     assert "shared" in access.compose
 
 
-def test_dns_srv_members_use_their_zone_names():
+def test_dns_srv_members_keep_their_zone_names_as_aliases():
     discovery_config = DiscoveryConfig(domain="example.test", dns="external")
     dns_spec = replace(spec(), bootstrap=BootstrapMode.DNS_SRV, ticket=discovery_config)
-    assert container_access(dns_spec).urls[0] == "http://etcd1.example.test:2379"
+    assert container_access(dns_spec).aliases[0] == "http://etcd1.example.test:2379"
 
 
 @pytest.mark.parametrize(

@@ -29,7 +29,7 @@ from clusters.models.unused_authorities import delete_unused_authorities
 _CLUSTER_FIELDS = ("size", "version", "options", "bind_address", "network", *SETTINGS)
 _MEMBER_FIELDS = (
     *("client_port", "peer_port", "role", "etcd_id"),
-    *("volume", "initial_cluster", "counts"),
+    *("volume", "initial_cluster", "counts", "advertised_host"),
 )
 
 

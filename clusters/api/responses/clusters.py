@@ -12,6 +12,7 @@ from clusters.queries.cluster_rows import AdvisoryView, ClusterRow
 from clusters.queries.clusters.container_access import ContainerAccess
 from clusters.queries.clusters.detail import ClusterPage, DiscoveryView
 from clusters.queries.clusters.host_losses import HostLossView
+from clusters.queries.clusters.locations import ClientLocations, LocationView
 from clusters.queries.clusters.space import DatabaseSpace
 from clusters.queries.health.outdated import OutdatedView
 from clusters.queries.health.recommended_actions import (
@@ -143,6 +144,33 @@ class MeetingAnswer(Answer):
     dns = described("managed or external.")
 
 
+@derived_from(LocationView)
+class ClientLocationAnswer(Answer):
+    """How a client in one location reaches the cluster."""
+
+    location = described("machine, container or remote.")
+    urls = described("Client URLs that work there. Empty if there are none.")
+    note = described("Where exactly they work; otherwise empty.")
+    network = described(
+        "Docker network that a container must join, or `host`; otherwise empty."
+    )
+    allows_auto_sync = described(
+        "The client URLs that the members advertise work there too."
+    )
+    reason = described("Why there are no URLs; otherwise empty.")
+    cure = described("How to get some; otherwise empty.")
+    cure_address = described("The bind address that the cure sets; otherwise empty.")
+
+
+@derived_from(ClientLocations)
+class ClientLocationsAnswer(Answer):
+    """The endpoints, by where the client runs."""
+
+    machine = ClientLocationAnswer(help_text="On the members' machine.")
+    container = ClientLocationAnswer(help_text="In a container on that machine.")
+    remote = ClientLocationAnswer(help_text="On another machine.")
+
+
 @derived_from(ContainerAccess)
 class ContainerAccessAnswer(Answer):
     """How programs in other containers reach the cluster."""
@@ -249,12 +277,18 @@ class ClusterAnswer(ClusterRowAnswer):
     host_losses = HostLossAnswer(
         many=True, help_text="Empty while the cluster is not known to have a quorum."
     )
-    client_urls = described("The endpoints as URLs, with http or https.")
+    client_urls = described(
+        "The endpoints as URLs, with http or https. A loopback address works only on "
+        "the members' machine; see `client_locations`."
+    )
     etcdctl = described("An etcdctl command that works on the host.")
     loopback_hosts = described(
         "SSH hosts whose endpoints work only on their own machine."
     )
     from_containers = ContainerAccessAnswer()
+    client_locations = ClientLocationsAnswer(
+        allow_null=True, help_text="Null for an external cluster."
+    )
     serves = described("v2 or v3 if the cluster is a discovery store; otherwise empty.")
     drift = described("Differences from the configuration, as steps of a plan.")
     can_align = described(

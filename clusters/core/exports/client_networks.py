@@ -1,10 +1,7 @@
 """Compose snippets that connect client services to an imported cluster."""
 
 from collections.abc import Collection, Mapping, Sequence
-from ipaddress import ip_address
 from typing import Any
-
-from clusters.core.spec import ClusterSpec
 
 # Compose's name for the network of services that specify none.
 DEFAULT = "default"
@@ -33,9 +30,3 @@ def join_network_snippet(
 def host_network_snippet(apps: Collection[str]) -> dict[str, Any]:
     """Return the snippet that puts the services on the host's network."""
     return {"services": {app: {"network_mode": "host"} for app in apps}}
-
-
-def needs_host_network(spec: ClusterSpec) -> bool:
-    """Return whether members listen on loopback, out of reach of containers."""
-    addresses = (ip_address(spec.address_of(member)) for member in spec.members)
-    return not spec.capabilities.networks and any(a.is_loopback for a in addresses)

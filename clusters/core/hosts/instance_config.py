@@ -42,6 +42,11 @@ class InstanceConfig:
         return self.flag("--initial-advertise-peer-urls")
 
     @property
+    def client_url(self) -> str:
+        """Return the URL that the member advertises to clients."""
+        return self.flag("--advertise-client-urls")
+
+    @property
     def tls_mode(self) -> TlsMode:
         if not self.flag("--cert-file"):
             return TlsMode.OFF

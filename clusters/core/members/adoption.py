@@ -238,11 +238,23 @@ def _members(spec: ClusterSpec, found: FoundResources) -> Iterator[MemberSpec]:
                 _from_instance(spec, defined.get(name), found.members[name]),
                 published_address=_published_address(spec, found.members[name], found),
             )
+            member = _with_advertised_host(spec, member, found.members[name].config)
         elif has_left(spec, defined[name], found):
             continue
         else:
             member = _without_instance(spec, defined[name], found)
         yield _with_identity(spec, member, found)
+
+
+def _with_advertised_host(
+    spec: ClusterSpec, member: MemberSpec, config: InstanceConfig
+) -> MemberSpec:
+    """Apply the host of the instance's client URL, unless its peer URL has the same."""
+    client, peer = parse_url(config.client_url), parse_url(config.peer_url)
+    if client is None or member.published_address:
+        return member
+    is_default = client.host == (peer.host if peer else spec.host_name(member))
+    return replace(member, advertised_host="" if is_default else client.host)
 
 
 def _from_instance(
@@ -265,6 +277,7 @@ def _from_instance(
         member,
         role=Role.PROXY if defined.role == Role.PROXY else Role.VOTER,
         aliases=defined.aliases,
+        advertised_host=defined.advertised_host,
         tls=defined.tls,
         is_stopped=defined.is_stopped and found.instance.state != RunState.RUNNING,
     )

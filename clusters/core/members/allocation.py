@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from ipaddress import IPv4Address
 
+from clusters.core.clients.advertising import inherit_advertised_host
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.topology import LAST_PORT, PEER_OFFSET, free_block
 from clusters.core.hosts.publishing import new_member_address
@@ -47,19 +48,19 @@ def allocate_members(
         on_machine.update((client, peer))
         address = _next_address(addresses) if addresses else ""
         addresses += [address] if address else []
-        found.append(
-            MemberSpec(
-                name=chosen,
-                host=host.name,
-                client_port=client,
-                peer_port=peer,
-                role=Role.LEARNER,
-                address=address,
-                volume=_volume(spec, chosen),
-                counts=False,
-                published_address=new_member_address(spec, host),
-            )
+        member = MemberSpec(
+            name=chosen,
+            host=host.name,
+            client_port=client,
+            peer_port=peer,
+            role=Role.LEARNER,
+            address=address,
+            volume=_volume(spec, chosen),
+            counts=False,
+            published_address=new_member_address(spec, host),
         )
+        advertised = inherit_advertised_host(spec, member, candidates)
+        found.append(replace(member, advertised_host=advertised))
     return tuple(found)
 
 

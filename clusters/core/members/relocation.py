@@ -6,6 +6,7 @@ Nothing can be read from an unreachable host, so its members keep only their nam
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from clusters.core.clients.advertising import choose_advertised_host
 from clusters.core.errors import Problem
 from clusters.core.health.addresses import find_new_address
 from clusters.core.hosts.publishing import spans_machines
@@ -146,9 +147,24 @@ def relocate_members(relocation: Relocation) -> ClusterSpec:
         candidates[host] = replace(candidates[host], leased=leased)
     if relocation.is_published:
         return _with_published_addresses(spec, candidates)
-    return replace(
-        spec, bind_address=relocated_bind_address(relocation, spec) or spec.bind_address
+    address = relocated_bind_address(relocation, spec) or spec.bind_address
+    return _with_current_hosts(relocation, replace(spec, bind_address=address))
+
+
+def _with_current_hosts(relocation: Relocation, spec: ClusterSpec) -> ClusterSpec:
+    """Keep members from advertising the address of a machine that they have left."""
+    before = relocation.spec
+    if (spec.hosts, spec.bind_address) == (before.hosts, before.bind_address):
+        return spec
+    members = tuple(
+        replace(
+            m, advertised_host=choose_advertised_host(spec, m, relocation.candidates)
+        )
+        if m.advertised_host and not spec.advertises_container(m)
+        else m
+        for m in spec.members
     )
+    return replace(spec, members=members)
 
 
 def relocated_bind_address(relocation: Relocation, target: ClusterSpec) -> str | None:
@@ -209,6 +225,7 @@ def place_member(
         # An address on the cluster's own network is still free on another engine.
         address=member.address if spec.owns_network else found.address,
         published_address=found.published_address,
+        advertised_host=found.advertised_host,
     )
     if _ports_are_free(spec, moved, candidates):
         return moved

@@ -23,7 +23,10 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 
 # The member fields that change when a member moves to another host.
-LOCATION_FIELDS = ("host", "client_port", "peer_port", "address", "published_address")
+LOCATION_FIELDS = (
+    *("host", "client_port", "peer_port"),
+    *("address", "published_address", "advertised_host"),
+)
 
 
 def get_changed_locations(

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
+from clusters.core.clients.advertising import with_advertised_hosts
 from clusters.core.discovery.builder import (
     build_discovery_config,
     default_port_pair,
@@ -75,7 +76,7 @@ def build_validated_spec(
     chosen = [candidates[name] for name in unique_hosts(request)]
     version = _version(request, chosen)
     discovery_config = build_discovery_config(request, chosen, resources)
-    return ClusterSpec(
+    spec = ClusterSpec(
         name=request.name,
         size=request.size,
         version=str(version),
@@ -101,6 +102,7 @@ def build_validated_spec(
         tls=INITIAL_TLS if request.tls else NO_TLS,
         server_names=normalize_server_names(request.server_names),
     )
+    return with_advertised_hosts(spec, candidates)
 
 
 def default_version(

@@ -22,6 +22,7 @@ def server_names(
     names = [
         *peer_names(spec, member),
         *member.aliases,
+        spec.advertised_client(member).host,
         machine_address if on_all_interfaces else "",
         spec.ticket.domain,  # expected by clients that use DNS SRV discovery
         LOOPBACK,

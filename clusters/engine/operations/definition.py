@@ -277,5 +277,6 @@ def _get_location_fields(member: MemberSpec) -> dict[str, Any]:
         "host": host,
         "address": member.address or None,
         "published_address": member.published_address or None,
+        "advertised_host": member.advertised_host,
         **ports,
     }

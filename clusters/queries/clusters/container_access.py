@@ -2,13 +2,15 @@
 
 from dataclasses import dataclass
 
+from clusters.core.clients.locations import HOST_NETWORK
 from clusters.core.compose.images import looks_like_etcd, parse_service_image
 from clusters.core.exports.client_networks import (
     host_network_snippet,
     join_network_snippet,
-    needs_host_network,
 )
+from clusters.core.hosts.container import network_aliases
 from clusters.core.spec import CLIENT_PORT, ClusterSpec
+from clusters.queries.clusters.locations import LocationView
 from clusters.queries.compose.yaml_io import dump_compose
 
 # Placeholder service name in the example Compose snippet.
@@ -30,36 +32,23 @@ class ContainerAccess:
     etcdctl: str
 
 
-def container_access(
-    spec: ClusterSpec, urls: tuple[str, ...] | None = None
-) -> ContainerAccess:
-    """Return access via the members' network, or the host network for processes.
-
-    Published members need neither. `urls`, which are used without a network,
-    exclude any ports held by foreign processes.
-    """
-    if urls is None:
-        urls = tuple(spec.published_client(member).url for member in spec.voters)
-    if all(map(spec.peers_by_name, spec.members)):
-        aliases = dict.fromkeys(
+def container_access(spec: ClusterSpec, view: LocationView) -> ContainerAccess:
+    """Return the access from a container, with the lines for its Compose file."""
+    network, aliases, lines = "", [], ""
+    if view.network == HOST_NETWORK:
+        lines = dump_compose(host_network_snippet([APP]))
+    elif network := view.network:
+        lines = dump_compose(join_network_snippet(network, {APP: ()}))
+        aliases = [
             f"{spec.tls_of(member).client_scheme}://{alias}:{CLIENT_PORT}"
             for member in spec.voters
-            for alias in member.aliases
-        )
-        return ContainerAccess(
-            network=spec.network_name,
-            urls=tuple(spec.client_url(member) for member in spec.voters),
-            aliases=tuple(aliases),
-            compose=dump_compose(join_network_snippet(spec.network_name, {APP: ()})),
-            etcdctl=_etcdctl(spec),
-        )
-    lines = (
-        dump_compose(host_network_snippet([APP])) if needs_host_network(spec) else ""
-    )
+            for alias in network_aliases(spec, member)
+            if alias != member.name  # which other clusters have too
+        ]
     return ContainerAccess(
-        network="",
-        urls=urls,
-        aliases=(),
+        network=network,
+        urls=view.urls,
+        aliases=tuple(dict.fromkeys(aliases)),
         compose=lines,
         etcdctl=_etcdctl(spec) if spec.capabilities.containers else "",
     )

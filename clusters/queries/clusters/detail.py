@@ -14,7 +14,7 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.network.urls import is_loopback
 from clusters.core.plan.discovery import get_discovery_target
 from clusters.core.recommendations.action import OVERRIDING_ACTIONS
-from clusters.core.spec import ClusterSpec, HostKind, OldData
+from clusters.core.spec import ANY_ADDRESS, ClusterSpec, HostKind, OldData
 from clusters.core.tls.client_files import etcdctl_command
 from clusters.models import Cluster
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
@@ -28,6 +28,11 @@ from clusters.queries.cluster_rows import (
 )
 from clusters.queries.clusters.container_access import ContainerAccess, container_access
 from clusters.queries.clusters.host_losses import HostLossView, host_losses
+from clusters.queries.clusters.locations import (
+    ClientLocations,
+    client_locations,
+    load_machines,
+)
 from clusters.queries.external.details import ExternalView, external_view
 from clusters.queries.health.outdated import OutdatedView, outdated_view
 from clusters.queries.hosts.placement import load_placement
@@ -72,7 +77,8 @@ class ClusterPage(ClusterRow):
     minutes and `free_space_days` in days, None for never. `old_data` is the data of
     replaced members, kept for a day. `loopback_hosts` are the SSH hosts whose members
     accept clients only from their own machine. `client_urls` are the `endpoints` with
-    their scheme. `external` is None for a managed cluster.
+    their scheme. `external` is None for a managed cluster, and `client_locations` for
+    an external one.
     """
 
     generation: int
@@ -108,6 +114,7 @@ class ClusterPage(ClusterRow):
     loopback_hosts: tuple[str, ...] = ()
     client_urls: tuple[str, ...] = ()
     external: ExternalView | None = None
+    client_locations: ClientLocations | None = None
 
     @property
     def client_endpoints(self) -> tuple[Endpoint, ...]:
@@ -158,11 +165,12 @@ def cluster_page(name: str, *, scope: ClusterScope = ALL_CLUSTERS) -> ClusterPag
     spec = cluster.to_spec(cluster.members.all())
     members = member_rows(cluster, spec)
     external = external_view(cluster)
-    endpoints = (
-        tuple(map(Endpoint.from_url, external.endpoints))
-        if external
-        else _endpoints(spec, members)
-    )
+    taken = {m.name for m in members if m.cause == IssueCode.FOREIGN_PROCESS}
+    if external:
+        locations, endpoints = None, tuple(map(Endpoint.from_url, external.endpoints))
+    else:
+        locations = client_locations(spec, load_machines(cluster), taken)
+        endpoints = _endpoints(spec, taken, locations)
     urls = tuple(endpoint.url for endpoint in endpoints)
     active = active_operations({name})
     (row,) = row_fields([cluster], active)
@@ -195,7 +203,10 @@ def cluster_page(name: str, *, scope: ClusterScope = ALL_CLUSTERS) -> ClusterPag
         endpoints=tuple(endpoint.address for endpoint in endpoints),
         client_urls=urls,
         etcdctl=_etcdctl(endpoints, external),
-        from_containers=container_access(spec, urls) if spec.is_managed else _NO_ACCESS,
+        from_containers=container_access(spec, locations.container)
+        if locations
+        else _NO_ACCESS,
+        client_locations=locations,
         external=external,
         serves=spec.serves,
         drift=tuple(
@@ -222,12 +233,16 @@ def _found_id(cluster: Cluster) -> str:
 
 
 def _endpoints(
-    spec: ClusterSpec, members: tuple[MemberRow, ...]
+    spec: ClusterSpec, taken: set[str], locations: ClientLocations
 ) -> tuple[Endpoint, ...]:
-    """Return the voters' endpoints, except ports held by a foreign process."""
-    taken = {
-        member.name for member in members if member.cause == IssueCode.FOREIGN_PROCESS
-    }
+    """Return the voters' endpoints, except ports held by a foreign process.
+
+    On all interfaces, they have the machine's address if the members advertise it.
+    """
+    if spec.bind_address == ANY_ADDRESS and not spec.is_published:
+        advertised = {spec.client_url(member) for member in spec.voters}
+        if advertised == set(locations.remote.urls):
+            return locations.remote.endpoints
     return tuple(spec.published_client(m) for m in spec.voters if m.name not in taken)
 
 

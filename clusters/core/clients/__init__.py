@@ -1,0 +1,1 @@
+"""The way applications connect to a cluster."""

@@ -1,0 +1,230 @@
+"""The endpoints at which a client reaches a cluster, by where the client runs.
+
+Every address that is handed out names this cluster only: a loopback address is given
+for one machine, and a container gets the names that are unique on its engine.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from enum import StrEnum
+
+from clusters.core.clients.advertising import (
+    find_network_address,
+    get_container_name,
+    get_machine_address,
+)
+from clusters.core.etcd.access import Endpoint
+from clusters.core.network.urls import is_loopback
+from clusters.core.request import HostCandidate
+from clusters.core.spec import ANY_ADDRESS, CLIENT_PORT, ClusterSpec, MemberSpec
+from clusters.core.text import NOTHING, Text, say
+
+# Docker's name for the network of the machine itself.
+HOST_NETWORK = "host"
+
+
+class ClientLocation(StrEnum):
+    """Where a client runs: on the members' machine, in a container there, or not."""
+
+    MACHINE = "machine"
+    CONTAINER = "container"
+    REMOTE = "remote"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LocationAccess:
+    """The endpoints for one location, or the `reason` for none and its `cure`.
+
+    `note` says where exactly they work. `network` is the Docker network that a
+    container must join, if any. `allows_auto_sync` means that the client URLs which the
+    members advertise work there too. `cure_address` is the bind address that the cure
+    sets, if it is one.
+    """
+
+    location: ClientLocation
+    endpoints: tuple[Endpoint, ...] = ()
+    note: Text = NOTHING
+    network: str = ""
+    allows_auto_sync: bool = False
+    reason: Text = NOTHING
+    cure: Text = NOTHING
+    cure_address: str = ""
+
+    @property
+    def urls(self) -> tuple[str, ...]:
+        return tuple(endpoint.url for endpoint in self.endpoints)
+
+
+def access_by_location(
+    spec: ClusterSpec,
+    machines: Mapping[str, HostCandidate],
+    excluded: Collection[str] = (),
+) -> Mapping[ClientLocation, LocationAccess]:
+    """Return the access to a managed cluster from each location.
+
+    `machines` has its hosts. The ports of `excluded` members belong to other programs.
+    """
+    voters = _with_one_scheme(spec, [m for m in spec.voters if m.name not in excluded])
+    if not voters:
+        reason = say("Other programs use the ports of all members.")
+        cure = say("Stop those programs, then start the members.")
+        return {
+            location: LocationAccess(location=location, reason=reason, cure=cure)
+            for location in ClientLocation
+        }
+    remote = _from_another_machine(spec, voters, machines)
+    machine = _from_machine(spec, voters, machines, remote)
+    container = _from_container(spec, voters, machine, remote)
+    # A client also follows the URLs of members that it was not given.
+    advertised = {spec.advertised_client(member).address for member in voters}
+
+    def with_auto_sync(access: LocationAccess) -> LocationAccess:
+        known = {one.address for one in (*access.endpoints, *remote.endpoints)}
+        return replace(access, allows_auto_sync=advertised <= known and not excluded)
+
+    return {one.location: with_auto_sync(one) for one in (machine, container, remote)}
+
+
+def widest_location(spec: ClusterSpec) -> ClientLocation:
+    """Return the farthest location from which the members accept connections."""
+    if not all(is_loopback(spec.bind_address_of(member)) for member in spec.members):
+        return ClientLocation.REMOTE
+    has_network = spec.capabilities.networks
+    return ClientLocation.CONTAINER if has_network else ClientLocation.MACHINE
+
+
+def describe_access(spec: ClusterSpec, machines: Mapping[str, HostCandidate]) -> Text:
+    """Say where clients can reach the cluster, for a plan or a result."""
+    access = access_by_location(spec, machines)
+    remote = access[ClientLocation.REMOTE]
+    if remote.endpoints:
+        addresses = ", ".join(dict.fromkeys(one.host for one in remote.endpoints))
+        if spec.has_certificates:
+            return say(
+                "Clients with a certificate can connect from every machine that "
+                "reaches {addresses}.",
+                addresses=addresses,
+            )
+        return say(
+            "Every machine that reaches {addresses} can connect to the members.",
+            addresses=addresses,
+        )
+    if widest_location(spec) == ClientLocation.REMOTE:
+        return say("{first} {then}", first=remote.reason, then=remote.cure)
+    machine = describe_machine(spec, machines)
+    if spec.capabilities.networks:
+        return say(
+            "Only programs on {machine} and containers on the network {network} can "
+            "connect.",
+            machine=machine,
+            network=spec.network_name,
+        )
+    return say("Only programs on {machine} can connect.", machine=machine)
+
+
+def describe_machine(
+    spec: ClusterSpec, machines: Mapping[str, HostCandidate]
+) -> Text | str:
+    """Name the members' machine, which need not be the reader's."""
+    if all(host in machines and not machines[host].machine for host in spec.hosts):
+        return say("the panel's machine")
+    return ", ".join(spec.hosts)
+
+
+def _with_one_scheme(spec: ClusterSpec, voters: list[MemberSpec]) -> list[MemberSpec]:
+    """Return the members with TLS, or all if none has it; clients cannot mix them."""
+    return [m for m in voters if spec.tls_of(m).client_scheme == "https"] or voters
+
+
+def _from_another_machine(
+    spec: ClusterSpec,
+    voters: Sequence[MemberSpec],
+    machines: Mapping[str, HostCandidate],
+) -> LocationAccess:
+    access = LocationAccess(location=ClientLocation.REMOTE)
+    endpoints = tuple(
+        replace(spec.published_client(member), host=address)
+        for member in voters
+        if (address := find_network_address(spec, member, machines))
+    )
+    if endpoints:
+        return replace(access, endpoints=endpoints)
+    if widest_location(spec) == ClientLocation.REMOTE:
+        host = voters[0].host
+        reason = say(
+            "The members listen on all interfaces, but the address at which other "
+            "machines reach {host} is not known.",
+            host=host,
+        )
+        cure = say(
+            "Set the host's advertise address ({command}).",
+            command=f"etcdpanel host set {host} --advertise-address ADDRESS",
+        )
+        return replace(access, reason=reason, cure=cure)
+    reason = say(
+        "The members listen only on {address} of {machine}.",
+        address=spec.bind_address,
+        machine=describe_machine(spec, machines),
+    )
+    own = get_machine_address(voters[0].host, machines)
+    address = own if own and _is_one_machine(spec, machines) else ANY_ADDRESS
+    cure = say(
+        "Change the bind address to {address} ({command}).",
+        address=address,
+        command=f"etcdpanel cluster set {spec.name} --bind-address {address}",
+    )
+    return replace(access, reason=reason, cure=cure, cure_address=address)
+
+
+def _from_machine(
+    spec: ClusterSpec,
+    voters: Sequence[MemberSpec],
+    machines: Mapping[str, HostCandidate],
+    remote: LocationAccess,
+) -> LocationAccess:
+    if not _is_one_machine(spec, machines):
+        # On each machine, the loopback ports of the others may be another cluster's.
+        return replace(remote, location=ClientLocation.MACHINE)
+    endpoints = tuple(map(spec.published_client, voters))
+    note = NOTHING
+    if any(is_loopback(endpoint.host) for endpoint in endpoints):
+        note = say(
+            "These endpoints work only on {machine}.",
+            machine=describe_machine(spec, machines),
+        )
+    return LocationAccess(
+        location=ClientLocation.MACHINE, endpoints=endpoints, note=note
+    )
+
+
+def _from_container(
+    spec: ClusterSpec,
+    voters: Sequence[MemberSpec],
+    machine: LocationAccess,
+    remote: LocationAccess,
+) -> LocationAccess:
+    location = ClientLocation.CONTAINER
+    if all(spec.peers_by_name(m) and get_container_name(spec, m) for m in spec.members):
+        endpoints = tuple(
+            replace(spec.published_client(m), host=spec.instance(m), port=CLIENT_PORT)
+            for m in voters
+        )
+        note = say(
+            "These endpoints work only in containers on the network {network}.",
+            network=spec.network_name,
+        )
+        return LocationAccess(
+            location=location, endpoints=endpoints, network=spec.network_name, note=note
+        )
+    if remote.endpoints or not machine.endpoints:
+        return replace(remote, location=location)
+    note = say(
+        "{first} {then}",
+        first=machine.note,
+        then=say("The container must use the host's network."),
+    )
+    return replace(machine, location=location, network=HOST_NETWORK, note=note)
+
+
+def _is_one_machine(spec: ClusterSpec, machines: Mapping[str, HostCandidate]) -> bool:
+    return len({machines[h].machine if h in machines else h for h in spec.hosts}) == 1

@@ -1,0 +1,75 @@
+"""The access to a cluster from each client location."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+
+from clusters.core.clients.locations import (
+    ClientLocation,
+    LocationAccess,
+    access_by_location,
+)
+from clusters.core.etcd.access import Endpoint
+from clusters.core.request import HostCandidate
+from clusters.core.spec import ClusterSpec
+from clusters.models import Cluster
+from clusters.queries.hosts.candidates import build_host_candidates
+from clusters.queries.texts import translate
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LocationView:
+    """A `LocationAccess` with its messages translated."""
+
+    location: str
+    urls: tuple[str, ...]
+    note: str
+    network: str
+    allows_auto_sync: bool
+    reason: str
+    cure: str
+    cure_address: str
+
+    @property
+    def endpoints(self) -> tuple[Endpoint, ...]:
+        return tuple(map(Endpoint.from_url, self.urls))
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ClientLocations:
+    """The view of each `ClientLocation`."""
+
+    machine: LocationView
+    container: LocationView
+    remote: LocationView
+
+    def get(self, location: ClientLocation | str) -> LocationView:
+        view: LocationView = getattr(self, ClientLocation(location).value)
+        return view
+
+
+def load_machines(cluster: Cluster) -> Mapping[str, HostCandidate]:
+    """Return the hosts of a cluster from `find_cluster`, without another query."""
+    hosts = {member.host_id: member.host for member in cluster.members.all()}
+    return build_host_candidates(hosts.values())
+
+
+def client_locations(
+    spec: ClusterSpec,
+    machines: Mapping[str, HostCandidate],
+    excluded: Collection[str] = (),
+) -> ClientLocations:
+    access = access_by_location(spec, machines, excluded)
+    return ClientLocations(**{key.value: _view(one) for key, one in access.items()})
+
+
+def _view(access: LocationAccess) -> LocationView:
+    return LocationView(
+        location=access.location.value,
+        urls=access.urls,
+        note=translate(access.note),
+        network=access.network,
+        allows_auto_sync=access.allows_auto_sync,
+        reason=translate(access.reason),
+        cure=translate(access.cure),
+        cure_address=access.cure_address,
+    )
