@@ -81,6 +81,7 @@ def recreate_rollback_steps(
     for member in spec.about:
         if member.host in lost:
             yield from image_steps(spec, member.host, observed)
+            yield from _hand_over_steps(member)
             yield member_step(member, StepKind.REMOVE_MEMBER, cause)
         yield from recreate_steps(spec, member, observed, cause)
 
@@ -108,10 +109,7 @@ def recreate_steps(
     exist.
     """
     if observed is None or _has_instance(spec, member, observed):
-        if member.role == Role.VOTER and not member.is_stopped:
-            yield member_step(
-                member, StepKind.HAND_OVER, say("shortens the pause in writes")
-            )
+        yield from _hand_over_steps(member)
         yield member_step(member, StepKind.STOP_MEMBER, cause)
         yield member_step(
             member, StepKind.REMOVE_MEMBER, say("recreating the member (data is kept)")
@@ -125,6 +123,12 @@ def recreate_steps(
     if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
         yield member_step(member, StepKind.SET_RESTART_POLICY, cause)
+
+
+def _hand_over_steps(member: MemberSpec) -> Iterator[Step]:
+    if member.role == Role.VOTER and not member.is_stopped:
+        cause = say("shortens the pause in writes")
+        yield member_step(member, StepKind.HAND_OVER, cause)
 
 
 def _has_instance(

@@ -15,6 +15,7 @@ from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.definition import with_member
 from clusters.core.plan.hosts import host_release_steps, network_setup_steps
 from clusters.core.plan.join import image_steps, join_steps
+from clusters.core.plan.lifecycle import is_member_running
 from clusters.core.plan.order import in_sequence
 from clusters.core.plan.paths import path_check_steps
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
@@ -104,8 +105,11 @@ def replacement_steps(
     yield from image_steps(spec, member.host, observed)
     yield from path_check_steps(spec, [member] if is_relocated(spec, member) else [])
     if member.waits_to_join:
-        cause = say("a new member replaces it")
-        yield member_step(left[0] if left else member, StepKind.REMOVE_MEMBER, cause)
+        old = left[0] if left else member
+        if _may_lead(spec, old, observed):
+            cause = say("shortens the pause in writes")
+            yield member_step(old, StepKind.HAND_OVER, cause)
+        yield member_step(old, StepKind.REMOVE_MEMBER, say("a new member replaces it"))
         if left:
             cause = say("{host} may have an old member of that name", host=member.host)
             yield member_step(member, StepKind.REMOVE_MEMBER, cause)
@@ -115,3 +119,9 @@ def replacement_steps(
     yield from network_setup_steps(spec, [member], observed)
     yield from join_steps(spec, member)
     yield from host_release_steps(spec, left, observed)
+
+
+def _may_lead(spec: ClusterSpec, old: MemberSpec, observed: ObservedCluster) -> bool:
+    """Return whether the old member runs, or may run on a host that does not answer."""
+    host = observed.hosts.get(old.host)
+    return host is None or not host.facts.usable or is_member_running(spec, old, host)

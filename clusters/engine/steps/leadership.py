@@ -7,6 +7,7 @@ from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.membership import MembershipState, fetch_membership
+from clusters.engine.steps.restore_state import with_old_members
 
 
 class MoveLeader(StepHandler):
@@ -35,8 +36,10 @@ class HandOverLeadership(StepHandler):
     """Move leadership off a departing member; an election pauses writes longer."""
 
     def observe(self, job: Job) -> MembershipState | None:
+        # A replacement's plan has the new member, which may have another address.
+        probed = with_old_members(job) if job.member.waits_to_join else job
         try:
-            return fetch_membership(job)
+            return fetch_membership(probed)
         except Unavailable:  # no quorum means no leader
             return None
 

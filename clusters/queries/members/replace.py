@@ -140,7 +140,13 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
     target = with_replacement(spec, request)
     new_hosts = set(target.hosts) - set(spec.hosts)
     missing_image = hosts_without_release(spec, new_hosts, candidates)
-    steps = plan_replace(target, assumed_state(target, (), missing_image, new_hosts))
+    observed = assumed_state(
+        replace(target, members=(*target.members, old)),  # it may leave its host
+        [old] if member in serving else (),
+        missing_image,
+        new_hosts,
+    )
+    steps = plan_replace(target, observed)
     tolerance = replace(
         compute_fault_tolerance(spec, target, serving, steps),
         now=compute_fault_tolerance(spec, spec, serving, ()).now,  # on the old host
