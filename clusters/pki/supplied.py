@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import Problem, SpecError, advisory_problem
 from clusters.core.keys import parse_certificates, parse_tls_key
 from clusters.core.text import Text, say
 from clusters.pki.certificates import KeyPair, to_pem
@@ -55,6 +55,23 @@ def parse_supplied_ca(certificates: str, key: str, now: datetime) -> KeyPair:
     if problems := problems or list(_chain_problems(chain)):
         raise SpecError(problems)
     return KeyPair(certificate="".join(map(to_pem, chain)), key=key)
+
+
+def key_usage_warnings(chain: str) -> Iterator[Problem]:
+    """Warn of CAs that state no key usage, as from a plain `openssl req -x509`."""
+    names = [
+        f"“{_display_name(certificate.subject)}”"
+        for certificate in x509.load_pem_x509_certificates(chain.encode())
+        if find_extension(certificate, x509.KeyUsage) is None
+    ]
+    if names:
+        text = say(
+            "The key usage keyCertSign is missing from {names}. Clients that verify "
+            "strictly, as Python does since 3.13, will refuse the members. Issue the "
+            "CA again with keyUsage=critical,keyCertSign,cRLSign.",
+            names=", ".join(names),
+        )
+        yield advisory_problem(CERTIFICATE_FIELD, "ca_without_key_usage", text)
 
 
 def has_same_key(first: str, second: str) -> bool:

@@ -9,6 +9,18 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519
 
+_SIGNS_CERTIFICATES = x509.KeyUsage(
+    digital_signature=False,
+    content_commitment=False,
+    key_encipherment=False,
+    data_encipherment=False,
+    key_agreement=False,
+    key_cert_sign=True,
+    crl_sign=True,
+    encipher_only=False,
+    decipher_only=False,
+)
+
 
 @dataclass(frozen=True)
 class Authority:
@@ -52,6 +64,7 @@ def authority(
     key: Any = None,
     days: tuple[int, int] = (-1, 400),
     constraints: x509.BasicConstraints | None = None,
+    has_key_usage: bool = True,
 ) -> Authority:
     """Return a CA that is valid between two numbers of `days` from now."""
     key, now = key or ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
@@ -65,6 +78,9 @@ def authority(
         not_valid_after=now + timedelta(days=days[1]),
     )
     basic = constraints or x509.BasicConstraints(ca=True, path_length=None)
+    is_given = any(isinstance(one, x509.KeyUsage) for one in extensions)
+    if basic.ca and has_key_usage and not is_given:
+        extensions = (*extensions, _SIGNS_CERTIFICATES)
     for extension in (basic, *extensions):
         builder = builder.add_extension(extension, critical=True)
     signer = issuer.private_key if issuer else key

@@ -29,7 +29,10 @@ from clusters.models import CertificateAuthority, ClientCertificate, Cluster
 from clusters.models.authorities import TlsKeysLostError, decrypt_keys
 from clusters.queries.members.change_requests import ChangeContext, ChangeRequest
 from clusters.queries.members.moves import credential_problems
-from clusters.queries.provisioning.supplied_ca import validate_supplied_ca
+from clusters.queries.provisioning.supplied_ca import (
+    supplied_ca_warnings,
+    validate_supplied_ca,
+)
 from clusters.queries.texts import translate
 
 if TYPE_CHECKING:
@@ -133,6 +136,7 @@ def _supplied_ca_problems(
             "Use a new intermediate CA."
         )
         yield Problem(field="ca_certificate", code="ca_in_use", text=text)
+    yield from supplied_ca_warnings(request.ca_certificate, request.ca_key)
 
 
 def _signs_current_ca(spec: ClusterSpec, chain: str) -> bool:

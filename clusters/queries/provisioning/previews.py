@@ -35,7 +35,10 @@ from clusters.queries.cluster_rows import AdvisoryView, release_advisories
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import name_problems
-from clusters.queries.provisioning.supplied_ca import validate_supplied_ca
+from clusters.queries.provisioning.supplied_ca import (
+    supplied_ca_warnings,
+    validate_supplied_ca,
+)
 from clusters.queries.surroundings import ProvisioningEnvironment
 from clusters.queries.texts import translate
 
@@ -138,6 +141,7 @@ def preview_cluster(request: ClusterRequest) -> PlanPreview:
     spec = _draft_spec(request, candidates, resources)
     placed = with_default_host(request, candidates)
     report_advisory(request_problems(placed, candidates, resources))
+    report_advisory(supplied_ca_warnings(request.ca_certificate, request.ca_key))
     return _build_preview(request, spec, candidates)
 
 
@@ -213,7 +217,8 @@ def _warnings(
     found: Sequence[Problem],
     candidates: Mapping[str, HostCandidate],
 ) -> tuple[Problem, ...]:
-    """Return the warnings in `found`, plus those of the version that would be used."""
+    """Return the warnings in `found`, plus those of the CA and the default version."""
+    found = (*found, *supplied_ca_warnings(request.ca_certificate, request.ca_key))
     chosen = [candidates[name] for name in request.hosts if name in candidates]
     if chosen and not request.version:
         version = image_version(request.image) or default_version(chosen, request)

@@ -42,6 +42,20 @@ def validate_supplied_ca(
     return ca
 
 
+@sensitive_variables()
+def supplied_ca_warnings(certificates: str, key: str) -> tuple[Problem, ...]:
+    """Return the warnings about a usable CA; `validate_supplied_ca` refuses others."""
+    if not certificates.strip():
+        return ()
+    from clusters.pki.supplied import key_usage_warnings, parse_supplied_ca
+
+    try:
+        ca = parse_supplied_ca(certificates, key, timezone.now())
+    except SpecError:
+        return ()
+    return tuple(key_usage_warnings(ca.certificate))
+
+
 def added_name_problems(
     spec: ClusterSpec, target: ClusterSpec, field: str
 ) -> Iterator[Problem]:

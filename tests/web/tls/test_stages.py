@@ -13,6 +13,7 @@ from clusters.models import CertificateAuthority, Cluster, Operation
 from clusters.models.authorities import create_authority
 from clusters.pki.certificates import create_ca
 from tests import builders
+from tests.pki.authorities import authority
 
 ENABLE, ROTATE = "/clusters/demo/enable-tls/", "/clusters/demo/rotate-ca/"
 
@@ -141,3 +142,31 @@ def test_an_expiring_ca_is_marked(visitor, demo, days, is_marked):
     CertificateAuthority.objects.update(expires_at=timezone.now() + timedelta(days))
     shown = visitor.get("/clusters/demo/security/").root.one("div", id="authorities")
     assert ("CA expiring" in shown.text) == is_marked
+
+
+@pytest.mark.parametrize("path", [ENABLE, "/clusters/"])
+def test_a_ca_without_key_usage_is_accepted_with_a_warning(
+    admin_client, demo, own_ca, path
+):
+    def get_warnings(certificate, key, query):
+        body = {"ca_certificate": certificate, "ca_key": key}
+        body |= {} if path == ENABLE else {"name": "shop", "tls": True}
+        url = f"/api/v1{path}{query}"
+        answer = admin_client.post(url, body, content_type="application/json")
+        assert answer.status_code in {200, 202}, answer.json()
+        return [each["code"] for each in answer.json().get("warnings", ())]
+
+    bare, code = authority("Bare", has_key_usage=False), "ca_without_key_usage"
+    assert code not in get_warnings(own_ca.certificate, own_ca.key, "?dry_run=true")
+    assert code in get_warnings(bare.pem, bare.key, "?dry_run=true")
+    assert code in get_warnings(bare.pem, bare.key, "")
+
+
+def test_the_page_asks_to_accept_a_ca_without_key_usage(visitor, demo):
+    bare = authority("Bare", has_key_usage=False)
+    given = {"ca_certificate": bare.pem, "ca_key": bare.key}
+    page = visitor.post(ENABLE, given | {"intent": "plan"})
+    assert "keyCertSign is missing from “CN=Bare”" in page.text
+    fields = form_fields(page) | given
+    assert visitor.post(ENABLE, fields).status == 422
+    assert visitor.post(ENABLE, fields, accept="ca_without_key_usage").status == 302
