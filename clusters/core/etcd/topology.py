@@ -1,6 +1,6 @@
 """Quorum arithmetic and the layout of ports."""
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 
 SIZES = (1, 3, 5, 7)
 MAX_SIZE = 7
@@ -47,3 +47,8 @@ def free_block(size: int, taken: Collection[int]) -> tuple[tuple[int, int], ...]
 def failures_left(size: int, serving: int) -> int:
     """Return how many more members can fail while `serving` of `size` serve."""
     return min(max(serving - quorum(size), 0), failures_survived(size))
+
+
+def member_ports(ports: Sequence[int], count: int) -> tuple[int, ...]:
+    """Return the port of each member: a single port applies to all of them."""
+    return tuple(ports) * count if len(ports) == 1 else tuple(ports)

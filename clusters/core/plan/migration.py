@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from clusters.core.etcd.topology import member_ports
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
 from clusters.core.plan.order import in_phases
@@ -31,7 +32,7 @@ def with_cut_over(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     spec = with_source_snapshot(with_restore(spec, request), request)
     if not (ports := request.get("client_ports")):
         return spec
-    pairs = zip(spec.members, ports, strict=True)
+    pairs = zip(spec.members, member_ports(ports, len(spec.members)), strict=True)
     members = tuple(replace(member, client_port=port) for member, port in pairs)
     return replace(spec, members=members, snapshot=TESTED_SOURCE_SNAPSHOT)
 

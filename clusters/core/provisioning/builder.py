@@ -18,7 +18,7 @@ from clusters.core.etcd.images import image_version
 from clusters.core.etcd.option_values import without_default_zeros
 from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import MINOR_RELEASES, NEWEST, Version, known_version
-from clusters.core.etcd.topology import free_block
+from clusters.core.etcd.topology import free_block, member_ports
 from clusters.core.hosts.container_settings import normalize_cpus, normalize_memory
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.hosts.publishing import is_published_request
@@ -190,6 +190,8 @@ def _members(
     by_name = {candidate.name: candidate for candidate in chosen}
     hosts = member_hosts(request, by_name, len(names))
     is_published = is_published_request(request, chosen)
+    client_ports = member_ports(request.client_ports, count)
+    peer_ports = member_ports(request.peer_ports, count)
     members = []
     for index, name in enumerate(names):
         candidate = by_name[hosts[index]]
@@ -202,8 +204,8 @@ def _members(
             MemberSpec(
                 name=name,
                 host=candidate.name,
-                client_port=_port_or_default(request.client_ports, index, client),
-                peer_port=_port_or_default(request.peer_ports, index, peer),
+                client_port=client_ports[index] if client_ports else client,
+                peer_port=peer_ports[index] if peer_ports else peer,
                 role=Role.VOTER if index < request.size else Role.PROXY,
                 aliases=tuple(request.member_aliases.get(name, ())),
                 published_address=candidate.address if is_published else "",
@@ -218,10 +220,6 @@ def _reserve(port: int, taken: set[int]) -> int | None:
         return None
     taken.add(port)
     return port
-
-
-def _port_or_default(ports: Sequence[int], index: int, default: int) -> int:
-    return ports[index] if ports else default
 
 
 def _port_block(

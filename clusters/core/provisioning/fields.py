@@ -89,6 +89,10 @@ def with_field_defaults(
     return {name: values.get(name) or row.default for name, row in rows.items()}
 
 
+_PORTS_HELP = say(
+    "One per member, or one for all if each has its own machine. Below 32768. "
+    "Default: free ports."
+)
 _BIND_ADDRESS = RequestField(
     name="bind_address",
     label=say("Bind address"),
@@ -249,7 +253,7 @@ CLUSTER_FIELDS = _table(
     RequestField(
         name="client_ports",
         label=say("Client ports"),
-        help=say("One per member, below 32768. Default: free ports."),
+        help=_PORTS_HELP,
         kind=FieldKind.NUMBERS,
         argument="--client-port",
         metavar="PORT",
@@ -257,7 +261,7 @@ CLUSTER_FIELDS = _table(
     RequestField(
         name="peer_ports",
         label=say("Peer ports"),
-        help=say("One per member, below 32768. Default: free ports."),
+        help=_PORTS_HELP,
         kind=FieldKind.NUMBERS,
         argument="--peer-port",
         metavar="PORT",

@@ -5,11 +5,16 @@ Members are spread over zones and hosts; ports are checked per host.
 
 import ipaddress
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from clusters.core.capabilities import HostCapabilities
 from clusters.core.errors import Problem, field_problem
-from clusters.core.etcd.topology import BLOCK_MEMBERS, FIRST_PORT, LAST_PORT
+from clusters.core.etcd.topology import (
+    BLOCK_MEMBERS,
+    FIRST_PORT,
+    LAST_PORT,
+    member_ports,
+)
 from clusters.core.hosts.default_host import no_host_problems
 from clusters.core.hosts.publishing import (
     host_address_problems,
@@ -43,7 +48,7 @@ def placement_problems(
     if is_published:
         yield from _publishing_problems(request, chosen, candidates)
     yield from _address_problems(request, is_published=is_published)
-    yield from _port_problems(request, candidates)
+    yield from _distinct(_port_problems(request, candidates))
 
 
 def unique_hosts(request: ClusterRequest) -> tuple[str, ...]:
@@ -179,16 +184,19 @@ def _address_problems(
 def _port_problems(
     request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
+    count = request.size + request.extra_members
     longest = max(len(request.client_ports), len(request.peer_ports))
-    hosts = member_hosts(request, candidates, min(longest, BLOCK_MEMBERS))
+    placed = min(max(longest, count), BLOCK_MEMBERS) if longest else 0
+    hosts = member_hosts(request, candidates, placed)
+    is_spread = _have_own_machines(hosts[:count], candidates)
     first_named: dict[tuple[str, int], str] = {}
-    for field, ports in (
+    for field, given in (
         ("client_ports", request.client_ports),
         ("peer_ports", request.peer_ports),
     ):
-        count = request.size + request.extra_members
+        ports = member_ports(given, min(count, placed)) if is_spread else given
         if ports and len(ports) != count:
-            yield _count_problem(field, len(ports), count)
+            yield _count_problem(field, len(given), count)
         for index, port in enumerate(ports):
             host = hosts[index % len(hosts)]
             yield from _one_port_problems(field, port, candidates.get(host))
@@ -205,6 +213,8 @@ def new_client_port_problems(
 ) -> Iterator[Problem]:
     """Validate the client ports that the members of a cluster are to take."""
     field, taken = "client_ports", set()
+    if _have_own_machines([member.host for member in spec.members], candidates):
+        ports = member_ports(ports, len(spec.members))
     if len(ports) != len(spec.members):
         yield _count_problem(field, len(ports), len(spec.members))
         return
@@ -218,12 +228,28 @@ def new_client_port_problems(
         taken.add((host.machine, port))
 
 
+def _have_own_machines(
+    hosts: Sequence[str], candidates: Mapping[str, HostCandidate]
+) -> bool:
+    """Return whether members on these hosts can all use the same ports."""
+    machines = {candidates[h].machine if h in candidates else h for h in hosts}
+    return len(machines) == len(hosts)
+
+
+def _distinct(problems: Iterable[Problem]) -> Iterator[Problem]:
+    """Report the fault of a port that all members share only once."""
+    yield from {(p.field, str(p.text)): p for p in problems}.values()
+
+
 def _count_problem(field: str, count: int, size: int) -> Problem:
     text = say(
         "Ports: {count}, members: {size}. Enter one port per member.",
         count=count,
         size=size,
     )
+    if count == 1:
+        reason = say("One port for all needs a separate machine for each member.")
+        text = say("{first} {then}", first=text, then=reason)
     return field_problem(field, "ports_count", text)
 
 

@@ -221,7 +221,8 @@ BAD = {
     "fewer ports than members": bad(
         {"client_ports": (2000,)},
         "client_ports: ports_count",
-        "Ports: 1, members: 3. Enter one port per member.",
+        "Ports: 1, members: 3. Enter one port per member. One port for all needs a "
+        "separate machine for each member.",
     ),
 }
 WARNINGS = {"size_even", "release_corrupting", "published_beyond_loopback"}
