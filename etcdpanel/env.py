@@ -4,6 +4,8 @@ Django is imported only to raise an error, because the launcher also reads its s
 here and must stay small.
 """
 
+import codecs
+import io
 import os
 import re
 from pathlib import Path
@@ -89,16 +91,23 @@ def folders(name: str) -> list[Path]:
     return [Path(part).expanduser().absolute() for part in parts]
 
 
-def secret(name: str, *, default: str = "") -> str:
-    """Return the variable's value, or the content of the file named by NAME_FILE."""
+def secret(name: str, *, default: str = "", keeps_mark: bool = False) -> str:
+    """Return the variable's value, or the content of the file named by NAME_FILE.
+
+    With `keeps_mark`, the byte order mark of a UTF-8 file is part of the value.
+    """
     path = text(f"{name}_FILE")
     if not path:
         return text(name, default=default)
     if is_set(name):
         raise_invalid(f"{name} and {name}_FILE are both set: keep one of them")
     try:
-        value = Path(path).read_text(encoding="utf-8").strip()
-    except OSError as error:
+        content = Path(path).read_bytes()
+        encoding = "utf-8" if keeps_mark else "utf-8-sig"
+        if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+            encoding = "utf-16"
+        value = io.TextIOWrapper(io.BytesIO(content), encoding).read().strip()
+    except (OSError, UnicodeDecodeError) as error:
         raise_invalid(f"{name}_FILE cannot be read: {error}")
     if not value:
         raise_invalid(f"{name}_FILE is empty: {path}")

@@ -88,7 +88,8 @@ PANEL_PUBLIC_URL = env.address("ETCDPANEL_PUBLIC_URL", default="") or (
 
 # Secrets
 
-SECRET_KEY = env.secret("ETCDPANEL_SECRET_KEY")
+# Data may be encrypted with a key that begins with the mark of its file.
+SECRET_KEY = env.secret("ETCDPANEL_SECRET_KEY", keeps_mark=True)
 if not SECRET_KEY and HTTPS:
     env.raise_invalid(
         "ETCDPANEL_SECRET_KEY (or ETCDPANEL_SECRET_KEY_FILE) must be set when "
@@ -96,7 +97,9 @@ if not SECRET_KEY and HTTPS:
     )
 PANEL_SECRET_KEY_FILE = None if SECRET_KEY else HOME.secret_key
 SECRET_KEY = SECRET_KEY or home.get_or_create_secret(HOME.secret_key)
-SECRET_KEY_FALLBACKS = env.secret("ETCDPANEL_SECRET_KEY_FALLBACKS").split()
+SECRET_KEY_FALLBACKS = env.secret(
+    "ETCDPANEL_SECRET_KEY_FALLBACKS", keeps_mark=True
+).split()
 # These only decrypt. Unlike fallbacks, they keep no session valid.
 PANEL_PREVIOUS_KEYS_FILE = HOME.previous_keys
 PANEL_PREVIOUS_KEYS = home.read_lines(HOME.previous_keys)

@@ -18,6 +18,7 @@ from typing import IO, BinaryIO
 import pyrage
 from pyrage import x25519
 
+from clusters.core.byte_order import MARK, without_mark
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 
@@ -63,12 +64,21 @@ def new_identity() -> str:
 
 def lock_identity(identity: str, passphrase: str) -> bytes:
     """Encrypt the key for storage; deliberately slow, to hinder guessing."""
-    return bytes(pyrage.passphrase.encrypt(f"{identity}\n".encode(), passphrase))
+    plain = f"{identity}\n".encode()
+    return bytes(pyrage.passphrase.encrypt(plain, without_mark(passphrase)))
+
+
+def _decrypt_key(locked: bytes, passphrase: str) -> bytes:
+    """Try the passphrase with a byte order mark too, which earlier releases kept."""
+    try:
+        return bytes(pyrage.passphrase.decrypt(locked, passphrase))
+    except pyrage.DecryptError:
+        return bytes(pyrage.passphrase.decrypt(locked, MARK + passphrase))
 
 
 def unlock_identity(locked: bytes, passphrase: str) -> str:
     try:
-        return str(pyrage.passphrase.decrypt(locked, passphrase).decode().strip())
+        return _decrypt_key(locked, without_mark(passphrase)).decode().strip()
     except pyrage.DecryptError as error:
         # age rejects a key that would take this machine more than about 16 s to unlock.
         if "work parameter" in str(error):

@@ -10,6 +10,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.core.byte_order import decode_marked
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.option_input import (
     collect_options,
@@ -106,7 +107,7 @@ def _read_pem_file(path: str, row: RequestField) -> str:
     else:
         content = read_file_head(path, field=row.name, max_bytes=row.max_length + 1)
         if content.strip() and len(content) <= row.max_length:
-            return content.decode(errors="replace")
+            return decode_marked(content)
         text = say(
             "{path} is empty or has more than {most} bytes.",
             path=path[:200],

@@ -10,6 +10,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import pgettext
 
 from clusters.actions.notifications.channels import SavedChannel
+from clusters.core.byte_order import decode_marked
 from clusters.core.errors import SpecError
 from clusters.core.network.urls import MAX_URL_LENGTH
 from clusters.core.notifications.channel_settings import field_error
@@ -59,7 +60,7 @@ def read_url(args: Namespace) -> str | None:
             raise
         text = say("This is a URL, not a file. Use --url.")
         raise field_error("url-file", "file_unreadable", text) from None
-    return head.decode("utf-8-sig", errors="surrogateescape")
+    return decode_marked(head, errors="surrogateescape")
 
 
 def print_saved(command: PanelCommand, args: Namespace, saved: SavedChannel) -> None:

@@ -68,7 +68,9 @@ def read_file_option(args: Namespace, name: str) -> str:
     path = getattr(args, f"{name}_file")
     if not path:
         return ""
-    content = read_text_file(path, field=f"{name}-file".replace("_", "-"))
+    field = f"{name}-file".replace("_", "-")
+    # Encryption drops the mark. An existing passphrase may be too short without it.
+    content = read_text_file(path, field=field, keeps_mark=name == "passphrase")
     return content if name == "ca" else content.rstrip("\r\n")
 
 

@@ -6,6 +6,7 @@ from functools import partial
 from pathlib import Path
 
 from clusters.core.audit.redaction import hide_azure_secrets
+from clusters.core.byte_order import get_marked_encoding, without_mark
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
 from clusters.disk import describe_os_error
@@ -26,21 +27,26 @@ __all__ = [
 MAX_TEXT_BYTES = 4 << 20
 
 
-def read_text_file(path: str, *, field: str) -> str:
-    """Return a file's UTF-8 text; raise SpecError for `field` if unreadable."""
+def read_text_file(path: str, *, field: str, keeps_mark: bool = False) -> str:
+    """Return a file's text; raise SpecError for `field` if it is unreadable.
+
+    It is UTF-8 unless its byte order mark says otherwise.
+    """
     content = read_file_head(path, field=field, max_bytes=MAX_TEXT_BYTES + 1)
     if len(content) > MAX_TEXT_BYTES:
-        text = say(
+        reason = say(
             "{path} is empty or has more than {most} bytes.",
             path=path[:200],
             most=MAX_TEXT_BYTES,
         )
-        raise SpecError([Problem(field=field, code="file_unreadable", text=text)])
+        raise SpecError([Problem(field=field, code="file_unreadable", text=reason)])
     newline = "" if path == STANDARD_INPUT else None
+    encoding = get_marked_encoding(content)
     try:
-        return io.TextIOWrapper(io.BytesIO(content), "utf-8", newline=newline).read()
+        text = io.TextIOWrapper(io.BytesIO(content), encoding, newline=newline).read()
     except UnicodeDecodeError as error:
         raise _unreadable(path, field, error) from error
+    return text if keeps_mark else without_mark(text)
 
 
 def read_file_head(path: str, *, field: str, max_bytes: int) -> bytes:

@@ -10,6 +10,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import pgettext
 
 from clusters import queries
+from clusters.core.byte_order import decode_marked
 from clusters.core.errors import Problem, SpecError
 from clusters.core.hosts.commands import SHOW_FINGERPRINTS, authorize_key_command
 from clusters.core.hosts.fields import HOST_FIELDS, MAX_PEM_LENGTH, SECRET_FIELDS
@@ -69,9 +70,7 @@ def _read(path: str | None, name: str) -> str | None:
         return None
     field = f"{name}-file".replace("_", "-")
     content = read_file_head(path, field=field, max_bytes=2 * MAX_PEM_LENGTH + 3)
-    # Windows PowerShell redirects output as UTF-16.
-    encoding = "utf-16" if content.startswith((b"\xff\xfe", b"\xfe\xff")) else "utf-8"
-    text = content.decode(encoding, errors="replace")
+    text = decode_marked(content)
     if not text.strip():  # an empty value would reset the field
         message = say("{path} is empty.", path=path[:200])
         raise SpecError([Problem(field=field, code="file_unreadable", text=message)])

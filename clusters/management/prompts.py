@@ -8,6 +8,7 @@ from typing import TypeVar
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
+from clusters.core.byte_order import without_mark
 from clusters.core.errors import SpecError
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.terminal.current import current_terminal
@@ -69,12 +70,25 @@ def read_confirmation(
     return command.ask(question % name)
 
 
-def read_password(user: str) -> str:
+def read_password(user: str, *, keeps_mark: bool = False) -> str:
     """Prompt for a password at a terminal, or else read a line of standard input."""
     terminal = current_terminal()
-    if not terminal.is_interactive():
-        return terminal.read_line().rstrip("\r\n")
-    return read_hidden(_("Password of %s: ") % user)
+    if terminal.is_interactive():
+        return read_hidden(_("Password of %s: ") % user)
+    line = terminal.read_line().rstrip("\r\n")
+    return line if keeps_mark else without_mark(line)
+
+
+def with_existing_password(password: str, log_in: Callable[[str], Result]) -> Result:
+    """Call `log_in` without the password's byte order mark; if refused, with it."""
+    plain = without_mark(password)
+    try:
+        return log_in(plain)
+    except SpecError as error:
+        codes = {problem.code for problem in error.problems}
+        if plain == password or "login_refused" not in codes:
+            raise
+    return log_in(password)
 
 
 def read_hidden(prompt: str) -> str:

@@ -6,6 +6,7 @@ import sys
 from getpass import getpass
 from pathlib import Path
 
+from clusters.core.byte_order import without_mark
 from etcdpanel.remote.connection import Connection
 from etcdpanel.remote.errors import usage_error
 from etcdpanel.remote.selection import environment_target, has_local_home
@@ -100,9 +101,15 @@ def _show_logins(program: str, targets: list[Target]) -> int:
 
 
 def _read_token(url: str) -> str:
+    from clusters.management.terminal.local import read_input_line
+
     try:
         is_typed = sys.stdin.isatty()
-        token = getpass(f"API token for {url}: ") if is_typed else sys.stdin.readline()
+        token = (
+            getpass(f"API token for {url}: ")
+            if is_typed
+            else without_mark(read_input_line())
+        )
     except (EOFError, UnicodeDecodeError):
         token = ""
     if not token.strip():

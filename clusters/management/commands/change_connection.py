@@ -20,7 +20,7 @@ from clusters.management.external.connection_arguments import (
 )
 from clusters.management.external.connection_report import preview_json, print_preview
 from clusters.management.external.etcdctl_line import accept_etcdctl_line, print_ignored
-from clusters.management.prompts import with_accepted_warnings
+from clusters.management.prompts import with_accepted_warnings, with_existing_password
 from clusters.queries.external.connection_choices import require_connection
 
 
@@ -51,7 +51,15 @@ class Command(PanelCommand):
     def run(self, args: Namespace) -> ExitCode:
         print_ignored(self, args)
         require_connection(args.name)  # fail before the password prompt
-        change = ConnectionChange(**read_connection(args, {}))
+        change = ConnectionChange(**read_connection(args, {}, keeps_mark=True))
+        if not change.password:
+            return self._change(args, change)
+        return with_existing_password(
+            change.password,
+            lambda password: self._change(args, replace(change, password=password)),
+        )
+
+    def _change(self, args: Namespace, change: ConnectionChange) -> ExitCode:
         if not change.given and not args.dry_run:
             text = say("Give a setting to change, such as --endpoints or --cert.")
             raise SpecError([Problem(field="endpoints", code="required", text=text)])

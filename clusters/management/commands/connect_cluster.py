@@ -20,7 +20,7 @@ from clusters.management.external.connection_arguments import (
 from clusters.management.external.connection_report import print_preview
 from clusters.management.external.etcdctl_line import accept_etcdctl_line, print_ignored
 from clusters.management.operation_start import OperationStartCommand
-from clusters.management.prompts import with_accepted_warnings
+from clusters.management.prompts import with_accepted_warnings, with_existing_password
 from clusters.models import Operation
 from clusters.queries import OperationProgress
 
@@ -51,9 +51,15 @@ class Command(OperationStartCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         print_ignored(self, args)
-        request = ConnectRequest(
-            name=args.name, **read_connection(args, self.terminal.etcdctl_variables())
+        variables = self.terminal.etcdctl_variables()
+        given = read_connection(args, variables, keeps_mark=True)
+        request = ConnectRequest(name=args.name, **given)
+        return with_existing_password(
+            request.password,
+            lambda password: self._connect(args, replace(request, password=password)),
         )
+
+    def _connect(self, args: Namespace, request: ConnectRequest) -> ExitCode:
         preview = actions.examine_external_cluster(self.actor, request)
         print_preview(self, args, preview)
         if args.dry_run:

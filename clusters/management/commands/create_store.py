@@ -108,5 +108,5 @@ def _access(args: Namespace) -> StoreAccess:
     for name in _FILE_FIELDS:
         path = getattr(args, f"{name}_file")
         texts[name] = read_text_file(path, field=f"{name}-file") if path else ""
-    texts["password"] = texts["password"].removesuffix("\n")
+    texts["password"] = texts["password"].removesuffix("\n").removesuffix("\r")
     return StoreAccess(user=args.user, skip_verify=args.skip_verify, **texts)

@@ -10,7 +10,11 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.old_names import add_renamed_flag
-from clusters.management.prompts import add_accept, read_password
+from clusters.management.prompts import (
+    add_accept,
+    read_password,
+    with_existing_password,
+)
 
 
 class Command(PanelCommand):
@@ -44,12 +48,15 @@ class Command(PanelCommand):
             actions.forget_login(self.actor, args.name)
         else:
             queries.cluster_credentials(args.name)  # fail before the password prompt
-            actions.set_login(
-                self.actor,
-                args.name,
-                user=args.user,
-                password=read_password(args.user),
-                accept=args.accept,
+            with_existing_password(
+                read_password(args.user, keeps_mark=True),
+                lambda password: actions.set_login(
+                    self.actor,
+                    args.name,
+                    user=args.user,
+                    password=password,
+                    accept=args.accept,
+                ),
             )
         found = queries.cluster_credentials(args.name)
         if args.json:

@@ -63,7 +63,9 @@ def add_etcdctl_arguments(parser: CommandParser) -> None:
     )
 
 
-def read_connection(args: Namespace, environment: Mapping[str, str]) -> dict[str, Any]:
+def read_connection(
+    args: Namespace, environment: Mapping[str, str], *, keeps_mark: bool = False
+) -> dict[str, Any]:
     """Return the given request fields; a flag overrides its ETCDCTL_* variable."""
     values = {
         name: getattr(args, name) for name in (*flags.FLAGS, "via", "server_name")
@@ -85,7 +87,8 @@ def read_connection(args: Namespace, environment: Mapping[str, str]) -> dict[str
     given |= {n: _read_pem(given[n], n) for n in flags.FILE_SETTINGS if given.get(n)}
     if given.get("user"):
         user, password = flags.split_login(given["user"], given.get("password", ""))
-        given |= {"user": user, "password": password or read_password(user)}
+        password = password or read_password(user, keeps_mark=keeps_mark)
+        given |= {"user": user, "password": password}
     return given
 
 

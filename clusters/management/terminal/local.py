@@ -1,6 +1,7 @@
 """This process's terminal, used by local commands and by the remote client."""
 
 import errno
+import io
 import os
 import select
 import shutil
@@ -14,6 +15,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from clusters.backups.member_files import is_locked
+from clusters.core.byte_order import get_marked_encoding
 from clusters.disk import sync_folder
 from clusters.management.terminal.interface import (
     CHUNK_BYTES,
@@ -21,6 +23,17 @@ from clusters.management.terminal.interface import (
     PathStatus,
 )
 from clusters.management.terminal.transfer_bar import with_progress
+
+
+def read_input_line() -> str:
+    """Read a line of standard input, in the encoding that a redirected file marks."""
+    stream = sys.stdin
+    if isinstance(stream, io.TextIOWrapper) and not stream.isatty():
+        peek = getattr(stream.buffer, "peek", None)
+        encoding = get_marked_encoding(peek(4)) if peek else "utf-8"
+        if encoding != "utf-8":
+            stream.reconfigure(encoding=encoding, errors="replace")
+    return stream.readline()
 
 
 class LocalTerminal:
@@ -48,7 +61,7 @@ class LocalTerminal:
         return {k: v for k, v in os.environ.items() if k.startswith("ETCDCTL_")}
 
     def read_line(self) -> str:
-        return sys.stdin.readline()
+        return read_input_line()
 
     def read_password(self, prompt: str) -> str:
         return getpass(prompt)
