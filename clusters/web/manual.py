@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 TOPICS = {
     # A cluster
     "overview": "guides/monitoring/",
+    "connect": "guides/connect/",
     "members": "guides/operating/",
     "keys": "guides/keys/",
     "watch": "guides/keys/#watch-changes",

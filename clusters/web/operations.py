@@ -11,8 +11,8 @@ from clusters import actions, queries
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries.audit.entries import operation_entries
 from clusters.queries.backups.drill_reports import operation_drill
+from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.operations.progress import EventLine
-from clusters.web.clusters.tabs import connect_context
 from clusters.web.migration_links import migration_url
 from clusters.web.parameters import (
     choice_param,
@@ -145,7 +145,8 @@ def _connect_context(progress: queries.OperationProgress) -> dict[str, Any]:
     if not (is_done and progress.kind == OperationKind.CREATE):
         return {}
     cluster = queries.cluster_page(progress.cluster)
-    return connect_context(cluster) if cluster.endpoints else {}
+    commands = client_commands(cluster)
+    return {"cluster": cluster, "commands": commands} if commands.endpoints else {}
 
 
 def _read_log(operation_id: UUID, after: int = 0) -> list[EventLine]:

@@ -29,6 +29,7 @@ from clusters.web.clusters import (
     certificates,
     checkup,
     cluster_changes,
+    connect,
     credentials,
     maintenance,
     overview,
@@ -113,6 +114,7 @@ urlpatterns = [
         for tab in (*tabs.TABS, *tabs.SUBPAGES)
     ),
     *keys.routes(),
+    path("clusters/<slug:name>/connect/", connect.show, name="cluster_connect_client"),
     path("clusters/<slug:name>/export/<slug:form>/", exports.show, name="export"),
     path(
         "clusters/<slug:name>/export/<slug:form>/<str:file>",

@@ -29,6 +29,7 @@ row("members/", get(VIEWER))
 row("security/", get(VIEWER))
 row("activity/", get(VIEWER))
 row("settings/", get(VIEWER))
+row("connect/", get(VIEWER))
 row("maintenance-window/",
     form(OPERATOR, "cluster.set_window", {"start": "1", "end": "2"}))
 row("auto-defragment/",
@@ -62,6 +63,7 @@ row("repair-commands/", get(VIEWER))
 row("maintenance/", get(VIEWER),
     put(OPERATOR, "cluster.allow_maintenance", {"allowed": True},
         prepare=given.external))
+row("example/", get(VIEWER), external=External.NOT_MANAGED)
 row("export/", get(VIEWER), external=External.NOT_MANAGED)
 
 row = section()

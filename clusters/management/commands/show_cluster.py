@@ -13,6 +13,7 @@ from django.utils.translation import gettext_noop
 from clusters import queries
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
+from clusters.core.clients.locations import ClientLocation
 from clusters.core.health.issue import IssueCode
 from clusters.core.metrics.problems import METRICS_URL_ADVICE
 from clusters.core.text import say
@@ -28,7 +29,16 @@ from clusters.management.next_step import (
 from clusters.management.tables import member_table
 from clusters.management.terminal.current import current_terminal
 from clusters.queries import ClusterPage, DatabaseSpace, maintenance
-from clusters.queries.clusters.client_commands import member_list_for_terminal
+from clusters.queries.clusters.client_commands import (
+    describe_location,
+    main_location,
+    member_list_for_terminal,
+)
+from clusters.queries.clusters.connection_examples import (
+    CLIENTS,
+    LOCATION_TITLES,
+    find_example,
+)
 from clusters.queries.codes import translate_code
 from clusters.queries.external.details import ExternalView
 from clusters.queries.texts import translate
@@ -38,15 +48,28 @@ class Command(PanelCommand):
     """Prints the health summary and the member table."""
 
     help = gettext_noop("Show the state of a cluster and its members.")
-    examples = ("shop", "shop --json")
+    examples = ("shop", "shop --json", "shop --language python --location container")
     access = AccessLevel.VIEW
     token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
+        parser.add_argument(
+            "--language",
+            default="",
+            help=_("print only an example client in this language: %s")
+            % ", ".join(CLIENTS),
+        )
+        parser.add_argument(
+            "--location",
+            default="",
+            help=_("where that client runs: %s") % ", ".join(ClientLocation),
+        )
 
     def run(self, args: Namespace) -> ExitCode:
         page = queries.cluster_page(args.name, scope=self.actor.scope)
+        if args.language or args.location:
+            return self._print_example(page, args)
         space = queries.database_space(args.name)
         if args.json:
             self.print_json(
@@ -55,6 +78,16 @@ class Command(PanelCommand):
         else:
             for line in _lines(page, space):
                 self.print_line(line)
+        return ExitCode.DONE
+
+    def _print_example(self, page: ClusterPage, args: Namespace) -> ExitCode:
+        """Print the help on stderr, so that the code can be redirected to a file."""
+        example = find_example(page, args.language, args.location)
+        if args.json:
+            self.print_json(asdict(example))
+        else:
+            self.print_error(example.help)
+            self.print_line(example.text)
         return ExitCode.DONE
 
 
@@ -192,17 +225,18 @@ def _cause_lines(page: ClusterPage) -> tuple[str, ...]:
 
 
 def _connection_lines(page: ClusterPage) -> Iterator[str]:
-    """Yield how to connect, unless foreign processes hold all the cluster's ports."""
-    if not page.endpoints:
-        return
+    """Yield a command for the main location, then the endpoints for the others."""
     yield member_list_for_terminal(page, current_terminal().search_path())
-    access = page.from_containers
-    if access.network:
-        text = _("From containers on the network %(network)s: %(urls)s")
-        yield text % {"network": access.network, "urls": ",".join(access.urls)}
-    elif access.compose:
-        text = _("From containers with network_mode: host: %s")
-        yield text % ",".join(access.urls)
+    if not (page.client_locations and page.endpoints):
+        return
+    main = main_location(page)
+    for location, title in LOCATION_TITLES.items():
+        view = page.client_locations.get(location)
+        if view.urls == main.urls and not view.network:
+            continue
+        lines = filter(None, (",".join(view.urls), describe_location(view)))
+        yield translate(say("{name}: {why}", name=title, why=next(lines)))
+        yield from _indented(lines)
 
 
 def _indented(commands: Iterable[str]) -> Iterator[str]:

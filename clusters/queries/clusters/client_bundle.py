@@ -5,28 +5,22 @@ from collections.abc import Iterator
 
 from django.utils.translation import gettext as _
 
-from clusters.core.tls.client_files import (
-    CA_FILE,
-    CERTIFICATE_FILE,
-    KEY_FILE,
-    etcdctl_command,
-)
-from clusters.queries.clusters.client_commands import (
-    ClientCommands,
-    SnippetView,
-    client_commands,
-    put_and_get,
-)
+from clusters.core.tls.client_files import CA_FILE, CERTIFICATE_FILE, KEY_FILE
+from clusters.queries.clusters.client_commands import describe_location, main_location
+from clusters.queries.clusters.connection_examples import connection_examples
 from clusters.queries.clusters.detail import ClusterPage, cluster_page
-from clusters.queries.tls.client_certificates import CertificateRow, IssuedCertificate
+from clusters.queries.tls.client_certificates import IssuedCertificate
 
 README_FILE = "README.md"
 BUNDLE_FILES = (CA_FILE, CERTIFICATE_FILE, KEY_FILE, README_FILE)
+_WIDTH = 80
 
 
-def client_bundle(cluster_name: str, issued: IssuedCertificate) -> dict[str, str]:
-    """Return the contents of BUNDLE_FILES by name."""
-    paragraphs = _readme(cluster_page(cluster_name), issued)
+def client_bundle(
+    cluster_name: str, issued: IssuedCertificate, *, key: str = "hello"
+) -> dict[str, str]:
+    """Return the contents of BUNDLE_FILES by name. The examples put and get `key`."""
+    paragraphs = _readme(cluster_page(cluster_name), issued, key)
     return {
         CA_FILE: issued.ca,
         CERTIFICATE_FILE: issued.certificate,
@@ -35,7 +29,7 @@ def client_bundle(cluster_name: str, issued: IssuedCertificate) -> dict[str, str
     }
 
 
-def _readme(cluster: ClusterPage, issued: IssuedCertificate) -> Iterator[str]:
+def _readme(cluster: ClusterPage, issued: IssuedCertificate, key: str) -> Iterator[str]:
     yield "# " + _("Client certificate %(name)s for %(cluster)s") % {
         "name": issued.name,
         "cluster": cluster.name,
@@ -45,24 +39,17 @@ def _readme(cluster: ClusterPage, issued: IssuedCertificate) -> Iterator[str]:
         "date": f"{issued.expires_at:%Y-%m-%d %H:%M} UTC",
     }
     yield _("Keep client.key secret; the panel has no copy. Run these in this folder.")
-    commands = client_commands(cluster)
-    yield commands.note
-    for example in certificate_examples(cluster, commands, issued):
+    found = connection_examples(cluster, key=key)
+    found = found.for_certificate(for_gateway=issued.for_gateway)
+    main = found.get(main_location(cluster).location)
+    for place in found.locations:
+        notes = [describe_location(place.access)]
+        if place.endpoints:
+            notes = [f"`{place.endpoints}`", *notes, place.auto_sync_note]
+        yield f"- **{place.title}**\n" + textwrap.indent("\n".join(notes).strip(), "  ")
+    if main.endpoints:
+        yield _("The examples use `%s`.") % main.endpoints
+    for example in main.examples:
         yield f"## {example.title}"
-        yield textwrap.fill(example.help, 80)
+        yield textwrap.fill(example.help, _WIDTH)
         yield f"```\n{example.text}\n```"
-
-
-def certificate_examples(
-    cluster: ClusterPage, commands: ClientCommands, certificate: CertificateRow
-) -> Iterator[SnippetView]:
-    """Yield the examples that work with the certificate."""
-    wants_login, for_gateway = commands.wants_login, certificate.for_gateway
-    if cluster.client_endpoints and not (wants_login and for_gateway):
-        text = put_and_get(etcdctl_command(cluster.client_endpoints))
-        yield SnippetView(
-            key="etcdctl", title="etcdctl", text=text, help="", uses_gateway=False
-        )
-    for snippet in commands.snippets:
-        if not wants_login or snippet.uses_gateway == for_gateway:
-            yield snippet

@@ -122,10 +122,11 @@ class ClusterPage(ClusterRow):
         found = [Endpoint.from_url(url) for url in self.client_urls]
         return tuple([one for one in found if one.scheme == "https"] or found)
 
-    @property
-    def addresses(self) -> tuple[str, ...]:
-        """Return the addresses of the machines on which members are published."""
-        return tuple(dict.fromkeys(m.address for m in self.members if m.address))
+    def require_locations(self) -> ClientLocations:
+        """Return the client locations of a cluster that is known to be managed."""
+        if self.client_locations is None:
+            raise ValueError(f"{self.name} is external")
+        return self.client_locations
 
     @property
     def can_maintain(self) -> bool:

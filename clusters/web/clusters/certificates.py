@@ -4,7 +4,6 @@ import io
 import time
 import zipfile
 from collections.abc import Mapping
-from dataclasses import replace
 from typing import Any
 
 from django.contrib import messages
@@ -24,8 +23,8 @@ from clusters.core.quantities import DAY, parse_duration
 from clusters.core.tls.client_certificates import DEFAULT_DAYS, MAX_DAYS
 from clusters.core.tls.client_files import CA_FILE
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.clusters.client_bundle import certificate_examples, client_bundle
-from clusters.queries.clusters.client_commands import client_commands
+from clusters.queries.clusters.client_bundle import client_bundle
+from clusters.queries.clusters.connection_examples import connection_examples
 from clusters.queries.clusters.detail import cluster_page
 from clusters.queries.health.superseded import find_revocation_warning
 from clusters.queries.message_times import marking_times
@@ -150,13 +149,9 @@ def _issued(request: HttpRequest, name: str) -> dict[str, Any]:
     if not (serial := request.GET.get("issued")):
         return {}
     row = certificate_row(name, serial)
-    cluster = cluster_page(name)
-    # The Connect drawer, on the same page, has the same keys.
-    snippets = [
-        replace(each, key=f"issued-{each.key}")
-        for each in certificate_examples(cluster, client_commands(cluster), row)
-    ]
-    return {"name": name, "issued": row, "examples": {"snippets": snippets}}
+    found = connection_examples(cluster_page(name))
+    examples = found.for_certificate(for_gateway=row.for_gateway)
+    return {"name": name, "issued": row, "examples": examples}
 
 
 def _zip(files: Mapping[str, str]) -> bytes:

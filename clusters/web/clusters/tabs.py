@@ -18,7 +18,8 @@ from clusters.core.spec import Role
 from clusters.queries import ClusterPage, OperationProgress, maintenance
 from clusters.queries.authentication import auth_events, is_auth_enabled
 from clusters.queries.backups.drill_reports import cluster_drills
-from clusters.queries.clusters.client_commands import client_commands, panel_commands
+from clusters.queries.clusters.client_commands import client_commands
+from clusters.queries.clusters.etcdctl_shortcuts import etcdctl_shortcuts
 from clusters.queries.exports import DEFINITION, FORMATS
 from clusters.queries.external.certificates import stored_certificates
 from clusters.queries.external.maintenance import maintenance_view
@@ -92,8 +93,12 @@ def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
     """Render one tab. A live update renders all of it, so that no part goes stale."""
     tab.authorize(request, name)
     cluster = queries.cluster_page(name)
+    commands = client_commands(cluster)
     context = {
-        **connect_context(cluster),
+        "cluster": cluster,
+        "commands": commands,
+        # Only an empty Keys tab calls it.
+        "shortcut": lambda: next(etcdctl_shortcuts(cluster, commands), None),
         "tab": tab,
         "tabs": [each for each in TABS if each.is_offered(request, cluster)],
         "offers_keys": keys.is_offered(request, cluster),
@@ -106,16 +111,6 @@ def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
     content = tab.content(request, cluster)
     template = tab.parts.get(request.GET.get("part", ""), tab.page)
     return render(request, template, context | content, status=content.get("status"))
-
-
-def connect_context(cluster: ClusterPage) -> Context:
-    """Return the context of the Connect drawer."""
-    commands = client_commands(cluster)
-    return {
-        "cluster": cluster,
-        "commands": commands,
-        "panel_commands": panel_commands(cluster, commands),
-    }
 
 
 def _active_operation(cluster: ClusterPage) -> OperationProgress | None:

@@ -1,6 +1,7 @@
 // Entry point of every page: marks JavaScript as available and starts the shared behaviors.
 
 import { updateAges } from "./ages.js";
+import { loadConnectDrawer } from "./connect_drawer.js";
 import { enableCopyButtons } from "./copy.js";
 import { issueCertificates } from "./issue_certificate.js";
 import { pollForUpdates } from "./live.js";
@@ -20,6 +21,7 @@ showNewestLines();
 closeMenusOnLeave();
 switchTheme();
 enableSwitcher();
+loadConnectDrawer();
 issueCertificates();
 submitOnce();
 pollForUpdates();

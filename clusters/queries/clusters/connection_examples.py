@@ -1,0 +1,184 @@
+"""The endpoints and examples of a managed cluster, for each client location."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
+
+from clusters.core.clients.locations import (
+    ClientLocation,
+    describe_access,
+    widest_location,
+)
+from clusters.core.errors import Problem, SpecError
+from clusters.core.text import Text, say
+from clusters.core.tls.client_files import format_endpoints
+from clusters.core.tls.snippets import client_snippets
+from clusters.models.external_rules import require_managed
+from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.clusters.client_commands import (
+    client_commands,
+    describe_location,
+    main_location,
+    snippet_target,
+)
+from clusters.queries.clusters.container_access import ContainerAccess
+from clusters.queries.clusters.detail import ClusterPage
+from clusters.queries.clusters.etcdctl_shortcuts import Shortcut, etcdctl_shortcuts
+from clusters.queries.clusters.locations import LocationView, load_machines
+from clusters.queries.texts import translate
+
+LOCATION_TITLES: Mapping[ClientLocation, Text] = {
+    ClientLocation.MACHINE: say("On the members' machine"),
+    ClientLocation.CONTAINER: say("In a container"),
+    ClientLocation.REMOTE: say("On another machine"),
+}
+# These are configured, not programmed.
+SERVICES = ("patroni", "kubernetes")
+CLIENTS = ("etcdctl", "curl", "python", "go", "java", "node", *SERVICES)
+_OTHER_NAMES = {
+    "golang": "go",
+    "node.js": "node",
+    "nodejs": "node",
+    "javascript": "node",
+    "kube-apiserver": "kubernetes",
+}
+_NO_AUTO_SYNC = say(
+    "Leave your client's auto-sync off: the members advertise other addresses."
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Example:
+    """The lines for one language or service, with the endpoints of one location."""
+
+    location: str
+    key: str
+    title: str
+    text: str
+    help: str
+    uses_gateway: bool
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LocationExamples:
+    """One tab of Connect. Without endpoints, `access` has the reason and the cure."""
+
+    title: str
+    access: LocationView
+    auto_sync_note: str
+    shortcuts: tuple[Shortcut, ...]
+    examples: tuple[Example, ...]
+
+    @property
+    def endpoints(self) -> str:
+        return format_endpoints(self.access.endpoints)
+
+    @property
+    def languages(self) -> list[Example]:
+        return [one for one in self.examples if one.key not in SERVICES]
+
+    @property
+    def services(self) -> list[Example]:
+        return [one for one in self.examples if one.key in SERVICES]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ConnectionExamples:
+    """The tabs of Connect. It opens on `chosen`; `reachability` says who can connect."""
+
+    cluster: str
+    reachability: str
+    chosen: str
+    wants_login: bool
+    containers: ContainerAccess
+    locations: tuple[LocationExamples, ...]
+
+    @property
+    def languages(self) -> list[Example]:
+        """Return one example in each language; all locations have the same ones."""
+        return max((one.languages for one in self.locations), key=len)
+
+    def get(self, location: str) -> LocationExamples:
+        return next(one for one in self.locations if one.access.location == location)
+
+    def for_certificate(self, *, for_gateway: bool) -> "ConnectionExamples":
+        """Return only the examples that use such a certificate, and work with it."""
+
+        def select(location: LocationExamples) -> LocationExamples:
+            kept = tuple(
+                one
+                for one in location.examples
+                if not self.wants_login or one.uses_gateway == for_gateway
+            )
+            return replace(location, shortcuts=(), examples=kept)
+
+        return replace(self, locations=tuple(map(select, self.locations)))
+
+
+def connection_examples(
+    cluster: ClusterPage, *, key: str = "hello", user: str = ""
+) -> ConnectionExamples:
+    """Return examples that put and get `key`, as `user` if authentication is on."""
+    row, commands = find_cluster(cluster.name), client_commands(cluster)
+    spec, views = row.to_spec(row.members.all()), cluster.require_locations()
+    shortcuts = list(etcdctl_shortcuts(cluster, commands, key, user))
+
+    def build(location: ClientLocation) -> LocationExamples:
+        view = views.get(location)
+        target = snippet_target(cluster, wants_login=commands.wants_login, view=view)
+        target = replace(target, key=key, user=user)
+        return LocationExamples(
+            title=translate(LOCATION_TITLES[location]),
+            access=view,
+            auto_sync_note="" if view.allows_auto_sync else translate(_NO_AUTO_SYNC),
+            shortcuts=tuple(one for one in shortcuts if one.location == location),
+            examples=tuple(
+                Example(
+                    location=view.location,
+                    key=snippet.key,
+                    title=snippet.title,
+                    text=snippet.text,
+                    help=translate(snippet.help),
+                    uses_gateway=snippet.uses_gateway,
+                )
+                for snippet in (client_snippets(target) if view.urls else ())
+            ),
+        )
+
+    widest = views.get(widest_location(spec))
+    return ConnectionExamples(
+        cluster=cluster.name,
+        reachability=translate(describe_access(spec, load_machines(row))),
+        chosen=(widest if widest.urls else views.machine).location,
+        wants_login=commands.wants_login,
+        containers=cluster.from_containers,
+        locations=tuple(map(build, ClientLocation)),
+    )
+
+
+def find_example(cluster: ClusterPage, language: str, location: str) -> Example:
+    """Return an example whose help says where it works, or raise SpecError.
+
+    The defaults, for "", are etcdctl and the main location.
+    """
+    require_managed(cluster.name)
+    language = _parse_choice("language", language or "etcdctl", CLIENTS)
+    location = location or main_location(cluster).location
+    location = _parse_choice("location", location, ClientLocation)
+    tab = connection_examples(cluster).get(location)
+    if not tab.examples:
+        text = say("{first} {then}", first=tab.access.reason, then=tab.access.cure)
+        raise SpecError([Problem(field="location", code="no_endpoints", text=text)])
+    for example in tab.examples:
+        if example.key == language:
+            notes = (describe_location(tab.access), tab.auto_sync_note, example.help)
+            return replace(example, help=" ".join(filter(None, notes)))
+    text = say("kube-apiserver cannot log in with a password. Enable TLS first.")
+    raise SpecError([Problem(field="language", code="invalid", text=text)])
+
+
+def _parse_choice(field: str, given: str, known: Iterable[str]) -> str:
+    word, names = given.strip().lower(), list(known)
+    if (choice := _OTHER_NAMES.get(word, word)) in names:
+        return choice
+    text = say("Choose one of: {names}.", names=", ".join(names))
+    raise SpecError([Problem(field=field, code="invalid", text=text)])
