@@ -83,7 +83,7 @@ class LocationExamples:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ConnectionExamples:
-    """The tabs of Connect. It opens on `chosen`; `reachability` says who can connect."""
+    """The tabs of Connect, which opens on the location `chosen`."""
 
     cluster: str
     reachability: str
