@@ -71,6 +71,7 @@ NOUN_TITLES = {
     "option": _("The etcd options of a cluster"),
     "maintenance": _("Maintenance windows and automatic maintenance"),
     "tls": _("Enabling TLS on a running cluster"),
+    "application": _("The applications that use a cluster"),
     "auth": _("The etcd authentication of a cluster"),
     "etcd-user": _("The etcd users of a cluster"),
     "etcd-role": _("The etcd roles of a cluster"),
@@ -87,7 +88,7 @@ NOUN_TITLES = {
 TOPICS = {
     **{word: (noun,) for noun in NOUNS for word in (noun, f"{noun}s")},
     **dict.fromkeys(("backup", "backups"), ("snapshot", "destination", "panel")),
-    "security": ("tls", "certificate", "auth", "etcd-user", "etcd-role"),
+    "security": ("tls", "certificate", "application", "auth", "etcd-user", "etcd-role"),
     "panel": ("", "panel"),
     "command-line": ("",),
     "all": tuple(NOUN_TITLES),

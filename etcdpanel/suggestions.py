@@ -39,6 +39,7 @@ _WORD_SYNONYMS = _by_synonym(
         "option": "config, setting, flag",
         "maintenance": "window, maintenance-window",
         "migration": "migrate",
+        "application": "app, client",
         "etcd-role": "role",
         "token": "api-token",
         "show": "get, describe, inspect, info, view, status, health, log, watch, wait",

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
         reset_alert_rule,
     )
     from clusters.actions.alerts.silences import create_silence, expire_silence
+    from clusters.actions.applications import add_application
     from clusters.actions.authentication import change_auth, read_auth
     from clusters.actions.backups.destinations import (
         add_destination,

@@ -1,6 +1,9 @@
 """Turn etcd's authentication on and off, and read and change its users and roles."""
 
 from contextlib import suppress
+from dataclasses import replace
+
+from django.db import transaction
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import get_running_name
@@ -14,6 +17,7 @@ from clusters.actions.submission import AccessLevel, Actor, authorize, require_i
 from clusters.actions.waiting import count_waiting_read
 from clusters.actions.worker_requests import ask_worker
 from clusters.core.audit.redaction import redact_settings
+from clusters.core.auth.access_warnings import access_warnings
 from clusters.core.auth.change import AuthChange, ChangeKind, validate_change
 from clusters.core.auth.clients import gateway_warning
 from clusters.core.auth.permissions import Permission
@@ -24,10 +28,12 @@ from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import say
 from clusters.core.tls_state import TlsState
 from clusters.models import AuditEntry, Cluster, LoginTrial, Snapshot
-from clusters.models.auth import blocking_operation, unconfirmed_error
+from clusters.models.auth import blocking_operation, known_clients, unconfirmed_error
 from clusters.models.credential_test import CredentialTestState
 from clusters.models.credentials import encrypt_login
 from clusters.models.external_rules import require_managed
+from clusters.queries.advisory import report_advisory
+from clusters.queries.authentication import is_auth_enabled, last_known_auth
 
 # Long enough for the sweep to find a request whose task message was lost.
 MAX_WAIT_SECONDS = 15.0
@@ -52,6 +58,28 @@ def refresh_users(actor: Actor, name: str, snapshot: Snapshot | None) -> None:
             read_auth(actor, name, briefly=True)
 
 
+def read_enforced_auth(actor: Actor, name: str) -> AuthState | None:
+    """Return the users and roles if authentication is on, if need be the last known."""
+    if not is_auth_enabled(name):
+        return None
+    # No worker sees a request before its transaction ends.
+    if not transaction.get_connection().in_atomic_block:
+        with suppress(PanelError):
+            read_auth(actor, name, briefly=True)
+    known = last_known_auth(name)
+    return known[0] if known and known[0].enabled else None
+
+
+def refuse_discovery_store(cluster: Cluster) -> None:
+    if cluster.serves:
+        text = say(
+            "{name} is a discovery store. With authentication on, the members of other "
+            "clusters could not register in it.",
+            name=cluster.name,
+        )
+        raise ConflictError(text, code="store_needs_anonymous_access")
+
+
 def _get_action_name(arguments: Arguments) -> str:
     return f"etcd_auth.{getattr(arguments['change'], 'kind', 'change')}"
 
@@ -71,19 +99,16 @@ def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
     cluster = find_cluster(name)
     if problems := tuple(validate_change(change)):
         raise SpecError(problems)
-    if change.kind == ChangeKind.ENABLE and cluster.serves:
-        text = say(
-            "{name} is a discovery store. With authentication on, the members of other "
-            "clusters could not register in it.",
-            name=name,
-        )
-        raise ConflictError(text, code="store_needs_anonymous_access")
+    if change.kind == ChangeKind.ENABLE:
+        refuse_discovery_store(cluster)
     if blocking_operation(cluster, change.kind):
         require_idle(name)
     if change.kind == ChangeKind.ENABLE:
         tls = TlsState.from_json(cluster.tls).mode
         require_accepted(actor, [gateway_warning(name, tls)], change.accept)
+    change = replace(change, asks_acceptance=actor.asks_acceptance)
     state = _request_from_worker(actor, cluster, change, MAX_WAIT_SECONDS)
+    report_advisory(access_warnings(change, known_clients(cluster), state))
     if change.kind in {ChangeKind.ENABLE, ChangeKind.DISABLE}:
         refresh_observation(name)  # for the status and the snippets on the next page
     return state

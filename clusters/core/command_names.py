@@ -283,6 +283,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
             without=_OWN_CA,
         ),
     },
+    "application": {"add": Verb("add_application", last="--prefix PREFIX")},
     "auth": {
         "show": Verb("show_auth"),
         "enable": Verb("enable_auth"),

@@ -177,7 +177,12 @@ def _format_usage(parser: ArgumentParser) -> str:
 def _accept_variations(parser: ArgumentParser, name: str) -> None:
     """Take `--wait` where the command waits anyway, and units after `--days`."""
     known = parser._option_string_actions.keys()
-    is_auth = name.partition(" ")[0] in {"auth", "etcd-user", "etcd-role"}
+    is_auth = name.partition(" ")[0] in {
+        "application",
+        "auth",
+        "etcd-user",
+        "etcd-role",
+    }
     waits = is_auth or known & {"--timeout", "--no-wait"}
     if waits and not known & {"--wait", "--follow"}:
         parser.add_argument(

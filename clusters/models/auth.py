@@ -100,6 +100,7 @@ def known_clients(cluster: Cluster) -> Clients:
         login = None
     return Clients(
         tls=tls.mode,
+        cluster=cluster.name,
         names=tuple(name for name, for_gateway in rows if not for_gateway),
         gateway_names=tuple(name for name, for_gateway in rows if for_gateway),
         has_supplied_ca=supplied.exists(),

@@ -81,10 +81,10 @@ class AuthEventRow:
 
 def is_auth_enabled(name: str) -> bool:
     """Return whether authentication was on when a member last answered."""
-    cluster = find_cluster(name)
-    if (seen := observed_facts(cluster).get("authentication")) is not None:
+    cluster, known = find_cluster(name), last_known_auth(name)
+    seen = observed_facts(cluster).get("authentication")
+    if seen is not None and not (known and known[1] > cluster.observation.seen_at):
         return bool(seen)
-    known = last_known_auth(name)
     return known[0].enabled if known else bool(cluster.sealed_login)
 
 

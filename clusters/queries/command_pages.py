@@ -25,10 +25,12 @@ _RESTORE = CommandPage("cluster_restore", say("Restore…"))
 # Those that change nothing.
 FOR_VIEWERS = (_CLUSTER, _SECURITY, _BACKUPS, _DESTINATIONS, _SNAPSHOTS)
 _BY_COMMAND = {
+    "application add": CommandPage("application_add", say("Add an application")),
     "auth set-credentials": CommandPage("cluster_login", say("etcd credentials…")),
     "certificate issue": CommandPage(
         "certificate_issue", say("Issue a client certificate")
     ),
+    "certificate revoke": _SECURITY,
     "cluster accept-id": _CLUSTER,
     "cluster connect": CommandPage("cluster_connect", say("Add an existing cluster")),
     "cluster create": CommandPage("cluster_create", say("Create cluster")),
@@ -42,6 +44,7 @@ _BY_COMMAND = {
     "cluster show": _CLUSTER,
     "cluster take-over": CommandPage("take_over_cluster", say("Take over…")),
     "destination approve": _DESTINATIONS,
+    "etcd-role remove": CommandPage("cluster_auth", say("Users and roles")),
     "etcd-user add": CommandPage("add_etcd_user", say("Add an etcd user")),
     "etcd-user grant-role": _SECURITY,
     "key allow-writes": CommandPage("cluster_settings", say("Open the Settings tab")),

@@ -300,6 +300,13 @@ WARNINGS: Mapping[str, LazyText] = {
     "anonymous_clients_refused": _("clients without a password are refused"),
     "passwords_in_clear_text": _("passwords are sent in clear text"),
     "no_root_password": _("only the panel knows a password with the root role"),
+    "user_without_access": _("the user can do nothing until it gets permissions"),
+    "user_cannot_log_in": _("the user cannot log in until TLS is enabled"),
+    "certificate_without_access": _("the certificate can do nothing for now"),
+    "application_exists": _("the existing user gets new credentials"),
+    "earlier_certificates": _("the earlier certificates have this access too"),
+    "prefix_wide": _("the application has access to these keys too"),
+    "prefix_shared": _("the application shares keys with these roles"),
     "replaces_panel_password": _("the panel's own password is discarded"),
     "unencrypted_destination": _(
         "copies of this cluster's data are stored unencrypted"

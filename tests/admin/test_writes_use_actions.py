@@ -27,6 +27,7 @@ from tests.admin.conftest import end
 ACTION_NAMES = (
     "accept_cluster_id",
     "accept_engine",
+    "add_application",
     "add_external_store",
     "add_host",
     "authorize_host_changes",

@@ -28,6 +28,9 @@ row("auth/role/",
     form(OPERATOR, "etcd_auth.change_role",
         {"key": "a", "access": "read", "scope": "key"}, query="?name=app"))
 row("auth/add-user/", form(OPERATOR, "etcd_auth.add_user", {"name": "b", **_PASSWORD}))
+row("auth/add-application/",
+    form(OPERATOR, "etcd_auth.add_application", {"name": "b"}))
+row("auth/application/", get(VIEWER))
 row("auth/add-role/", form(OPERATOR, "etcd_auth.add_role"))
 row("auth/remove-user/", form(OPERATOR, "etcd_auth.remove_user", query="?name=app"))
 row("auth/remove-role/", form(OPERATOR, "etcd_auth.remove_role", query="?name=app"))
@@ -44,6 +47,7 @@ row("enable-auth/", post(OPERATOR, "etcd_auth.enable"))
 row("disable-auth/", post(OPERATOR, "etcd_auth.disable"))
 row("auth/users/", get(VIEWER),
     post(OPERATOR, "etcd_auth.add_user", {"name": "app", "password": CANARY}))
+row("applications/", post(OPERATOR, "etcd_auth.add_application", {"name": "b"}))
 row("auth/roles/", get(VIEWER), post(OPERATOR, "etcd_auth.add_role", {"name": "app"}))
 row("auth/users/<path:user>/", get(VIEWER),
     patch(OPERATOR, "etcd_auth.change_user", {"password": CANARY}),

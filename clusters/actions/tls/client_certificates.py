@@ -1,5 +1,6 @@
 """Issue and revoke client certificates."""
 
+from collections.abc import Collection
 from dataclasses import asdict
 from datetime import timedelta
 from typing import TYPE_CHECKING
@@ -7,11 +8,14 @@ from typing import TYPE_CHECKING
 from django.db import transaction
 from django.utils import timezone
 
+from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
+from clusters.actions.authentication import read_enforced_auth
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.actions.tls.delivery import request_delivery
+from clusters.core.auth.access_warnings import certificate_warnings
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import (
@@ -22,6 +26,7 @@ from clusters.core.tls.client_certificates import (
     validate_request,
 )
 from clusters.models import CertificateAuthority, ClientCertificate, Cluster
+from clusters.models.auth import known_clients
 from clusters.models.authorities import TlsKeysLostError, signing_pair
 from clusters.queries.advisory import report_advisory
 from clusters.queries.health.superseded import find_revocation_warning
@@ -36,13 +41,10 @@ from clusters.queries.tls.client_certificates import (
 if TYPE_CHECKING:
     from clusters.pki.certificates import KeyPair
 
+_ISSUE = "certificate.issue"
 
-@action(
-    "certificate.issue",
-    Policy.CHANGE_MANAGED_CLUSTER,
-    cluster="cluster_name",
-    target="name",
-)
+
+@action(_ISSUE, Policy.CHANGE_MANAGED_CLUSTER, cluster="cluster_name", target="name")
 def issue_certificate(
     actor: Actor,
     cluster_name: str,
@@ -50,26 +52,39 @@ def issue_certificate(
     name: str,
     for_gateway: bool = False,
     days: int = DEFAULT_DAYS,
+    accept: Collection[str] = (),
 ) -> IssuedCertificate:
-    """Sign a certificate for a new key, and store the certificate only.
+    """Sign a certificate for a new key, and warn if etcd would allow it nothing.
 
     It expires after `days`, or with its CA if that is earlier.
     """
+    cluster, name = find_cluster(cluster_name), name.strip()
+    if problems := tuple(validate_request(name, days)):
+        raise SpecError(problems)
+    require_issuer(cluster)
+    if state := read_enforced_auth(actor, cluster_name):
+        clients = known_clients(cluster)
+        found = certificate_warnings(name, clients, state, for_gateway=for_gateway)
+        require_accepted(actor, found, accept)
+    return sign_certificate(
+        actor, cluster_name, name, for_gateway=for_gateway, days=days
+    )
+
+
+def sign_certificate(
+    actor: Actor, cluster_name: str, name: str, *, for_gateway: bool, days: int
+) -> IssuedCertificate:
+    """Sign and store the certificate of a valid request, but not its key."""
     from clusters.pki.certificates import Subject, issue
     from clusters.pki.inspection import describe
 
-    name = name.strip()
     with transaction.atomic():
         cluster = Cluster.objects.select_for_update().filter(name=cluster_name).first()
         if cluster is None:
             raise cluster_not_found_error(cluster_name)
-        if problems := tuple(validate_request(name, days)):
-            raise SpecError(problems)
-        spec = cluster.to_spec()
-        authority = _find_issuer(cluster, issuing_generation(spec))
-        _require_below_limit(cluster, trusted_by_any(spec))
+        authority, signer = require_issuer(cluster)
         subject = Subject(common_name="" if for_gateway else name)
-        pair = issue(_signer(authority), subject, timezone.now(), timedelta(days=days))
+        pair = issue(signer, subject, timezone.now(), timedelta(days=days))
         leaf = describe(pair.certificate)
         row = ClientCertificate.objects.create(
             authority=authority,
@@ -85,9 +100,9 @@ def issue_certificate(
             "expires_at": row.expires_at,
             "for_gateway": for_gateway,
         }
-        record(actor, target=name, cluster=cluster, new=new)
+        record(actor, _ISSUE, target=name, cluster=cluster, new=new)
         return IssuedCertificate(
-            **asdict(build_row(row, trusted_by_any(spec))),
+            **asdict(build_row(row, trusted_by_any(cluster.to_spec()))),
             ca=ca_bundle(cluster_name),
             certificate=pair.certificate,
             key=pair.key,
@@ -112,6 +127,14 @@ def revoke_certificate(actor: Actor, cluster_name: str, serial: str) -> None:
             record(actor, target=row.name, cluster=cluster, new=new)
     if warning := find_revocation_warning(cluster_name):
         report_advisory([warning])  # a revocation never waits for an acceptance
+
+
+def require_issuer(cluster: Cluster) -> tuple[CertificateAuthority, "KeyPair"]:
+    """Return the CA for one more certificate, and its key; else raise ConflictError."""
+    spec = cluster.to_spec()
+    authority = _find_issuer(cluster, issuing_generation(spec))
+    _require_below_limit(cluster, trusted_by_any(spec))
+    return authority, _signer(authority)
 
 
 def find_signer(cluster: Cluster) -> "KeyPair":

@@ -5,10 +5,17 @@ from typing import Any
 from django.utils.translation import gettext
 from rest_framework import serializers
 
-from clusters.api.fields import BoundedListField, StrictCharField, StrictSerializer
+from clusters.api.fields import (
+    BoundedListField,
+    StrictCharField,
+    StrictSerializer,
+    UnitDurationField,
+)
 from clusters.api.requests.base import optional_flag, optional_list
 from clusters.core.auth.change import MAX_KEY_BYTES, MAX_NAME_LENGTH
 from clusters.core.auth.permissions import Access, Permission, build_permission
+from clusters.core.quantities import DAY
+from clusters.core.tls.client_certificates import DEFAULT_DAYS
 
 _MAX_ITEMS = 50
 _ACCEPT_HELP = "Codes of the warnings to accept."
@@ -121,4 +128,23 @@ class EtcdRoleChangeBody(StrictSerializer):
 
     grant = _permissions("Permissions to grant; each replaces one on the same keys.")
     revoke = _permissions("Permissions to revoke.")
+    accept = optional_list(_ACCEPT_HELP)
+
+
+class NewApplicationBody(StrictSerializer):
+    """A new application."""
+
+    name = StrictCharField(
+        max_length=MAX_NAME_LENGTH, help_text="The name of its etcd user and role."
+    )
+    prefix = _key("What its keys begin with. By default, `/NAME/`.", required=False)
+    login = StrictCharField(
+        required=False,
+        help_text="`certificate`, the default with TLS, or `password`. With TLS, a "
+        "password is for HTTP clients (curl, Patroni), and comes with a gateway "
+        "certificate.",
+    )
+    days = UnitDurationField(
+        unit=DAY, default=DEFAULT_DAYS, help_text="Lifetime of the certificate in days."
+    )
     accept = optional_list(_ACCEPT_HELP)

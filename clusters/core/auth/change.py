@@ -28,6 +28,8 @@ class ChangeKind(StrEnum):
     ADD_ROLE = "add_role"
     CHANGE_ROLE = "change_role"
     REMOVE_ROLE = "remove_role"
+    # A role with the one permission in `grant`, and a user of the same name with it.
+    ADD_APPLICATION = "add_application"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -35,7 +37,8 @@ class AuthChange:
     """A request about the user or role `name`, or about authentication as a whole.
 
     `password` is root's when enabling, and None if none was given. `create_users` gives
-    the client certificates that would be refused a user with access to all keys.
+    the client certificates that would be refused a user with access to all keys. With
+    `asks_acceptance`, advisory warnings must be accepted too.
     """
 
     kind: ChangeKind
@@ -48,6 +51,7 @@ class AuthChange:
     revoke: tuple[Permission, ...] = ()
     create_users: bool = False
     accept: tuple[str, ...] = ()
+    asks_acceptance: bool = False
 
     def as_json(self) -> dict[str, Any]:
         """Return everything but the password."""
@@ -60,6 +64,7 @@ class AuthChange:
             "revoke": [permission.as_json() for permission in self.revoke],
             "create_users": self.create_users,
             "accept": list(self.accept),
+            "asks_acceptance": self.asks_acceptance,
         }
 
     @classmethod
@@ -74,6 +79,7 @@ class AuthChange:
             revoke=tuple(map(Permission.from_json, stored["revoke"])),
             create_users=stored["create_users"],
             accept=tuple(stored["accept"]),
+            asks_acceptance=stored.get("asks_acceptance", False),
         )
 
 

@@ -20,6 +20,7 @@ class Clients:
     """
 
     tls: TlsMode
+    cluster: str = ""
     names: tuple[str, ...] = ()
     gateway_names: tuple[str, ...] = ()
     has_supplied_ca: bool = False

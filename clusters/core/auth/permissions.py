@@ -56,6 +56,9 @@ class KeyRange:
         ends_within = end == _NO_END or (other_end != _NO_END and other_end <= end)
         return self.key <= max(other.key, b"\0") and ends_within
 
+    def overlaps(self, other: "KeyRange") -> bool:
+        return self.covers(KeyRange(other.key)) or other.covers(KeyRange(self.key))
+
     @property
     def is_empty(self) -> bool:
         return self.end not in {b"", _NO_END} and self.end <= self.key

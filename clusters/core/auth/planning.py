@@ -6,14 +6,17 @@ Only missing calls are planned, so repeating an interrupted change completes it.
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
+from clusters.core.auth.access_warnings import access_warnings
 from clusters.core.auth.calls import AuthCall, Method, predict
 from clusters.core.auth.change import AuthChange, ChangeKind
 from clusters.core.auth.clients import (
     Clients,
     disabling_warning,
     enabling_warnings,
+    join_names,
     no_root_password_warning,
     refused_certificates_warning,
+    warning,
 )
 from clusters.core.auth.descriptions import describe_keys
 from clusters.core.auth.permissions import FULL_ACCESS
@@ -26,6 +29,7 @@ from clusters.core.errors import (
     field_error,
 )
 from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.text import Text, say
 
 
@@ -44,8 +48,9 @@ class PlanningContext:
 def plan_calls(change: AuthChange, now: PlanningContext) -> tuple[AuthCall, ...]:
     """Return the calls in order; raise PanelError, also for unaccepted warnings."""
     calls = tuple(_PLANNERS[change.kind](change, now))
-    found = _warnings(change, now, predict(now.state, *calls))
-    if problems := [problem for problem in found if problem.code not in change.accept]:
+    found = tuple(_warnings(change, now, predict(now.state, *calls)))
+    strict = change.asks_acceptance
+    if problems := unaccepted_problems(found, change.accept, strict=strict):
         raise SpecError(problems)
     return calls
 
@@ -54,6 +59,9 @@ def _warnings(
     change: AuthChange, now: PlanningContext, after: AuthState
 ) -> Iterator[Problem]:
     before, clients = now.state, now.clients
+    if change.kind == ChangeKind.ADD_APPLICATION and change.name in before.users:
+        yield _application_exists_warning(change, before)
+    yield from access_warnings(change, clients, after)
     if after.enabled and not before.enabled:
         yield from enabling_warnings(clients, after)
         if now.panel_login and not change.password and ROOT not in before.users:
@@ -73,22 +81,24 @@ def _enable(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     if ROOT not in state.roles:
         yield AuthCall(Method.ADD_ROLE, role=ROOT)
     if change.password or ROOT not in state.users:
-        yield from _recreate_admin(state, ROOT, change.password or "")
+        yield from _recreate_user(state, ROOT, change.password or "")
     elif ROOT not in state.users[ROOT]:
         yield AuthCall(Method.GRANT_ROLE, ROOT, ROOT)
     if login := now.panel_login:
-        yield from _recreate_admin(state, login.user, login.password)
+        yield from _recreate_user(state, login.user, login.password)
     if change.create_users:
         yield from _admit_certificates(now)
     yield AuthCall(Method.ENABLE)
 
 
-def _recreate_admin(state: AuthState, user: str, password: str) -> Iterator[AuthCall]:
+def _recreate_user(
+    state: AuthState, user: str, password: str, *, role: str = ROOT
+) -> Iterator[AuthCall]:
     """Replace the user: one that was added without a password ignores a new one."""
     if user in state.users:
         yield AuthCall(Method.DELETE_USER, user)
     yield AuthCall(Method.ADD_USER, user, password=password)
-    yield AuthCall(Method.GRANT_ROLE, user, ROOT)
+    yield AuthCall(Method.GRANT_ROLE, user, role)
 
 
 def _admit_certificates(now: PlanningContext) -> Iterator[AuthCall]:
@@ -196,6 +206,65 @@ def _remove_role(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]
     yield AuthCall(Method.DELETE_ROLE, role=change.name)
 
 
+def _add_application(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
+    """Complete the role and the user, unless that would give anyone else more."""
+    name, state = change.name, now.state
+    _require_application_name(change, now)
+    if name not in state.roles:
+        yield AuthCall(Method.ADD_ROLE, role=name)
+    if not state.roles.get(name):
+        yield AuthCall(Method.GRANT_PERMISSION, role=name, permission=change.grant[0])
+    if not _keeps_user(change, state):
+        yield from _recreate_user(state, name, change.password or "", role=name)
+
+
+def _keeps_user(change: AuthChange, state: AuthState) -> bool:
+    """Return whether the user already has this access, and needs no new password.
+
+    Any other is replaced, since etcd does not tell whether someone has its password.
+    """
+    return not change.password and state.permissions_of(change.name) == change.grant
+
+
+def _require_application_name(change: AuthChange, now: PlanningContext) -> None:
+    name, state = change.name, now.state
+    if name == now.clients.panel_user:
+        raise _panel_user_error(name)
+    if others := [role for role in state.users.get(name, ()) if role != name]:
+        text = say(
+            "The user {name} already exists, with other roles: {roles}. Choose another "
+            "name.",
+            name=name,
+            roles=join_names(others),
+        )
+        raise field_error("name", "user_exists", text)
+    held = state.roles.get(name, ())
+    holders = [user for user, roles in state.users.items() if name in roles]
+    if held != change.grant and (held or set(holders) - {name}):
+        text = say(
+            "The role {name} already exists, with other permissions or users. Choose "
+            "another name, or first remove that role ({remove}).",
+            name=name,
+            remove=f"etcdpanel etcd-role remove {now.clients.cluster} {name}",
+        )
+        raise field_error("name", "role_exists", text)
+
+
+def _application_exists_warning(change: AuthChange, state: AuthState) -> Problem:
+    text = say(
+        "The user {name} already exists. Continuing replaces it, so that clients with "
+        "its present password can no longer log in.",
+        name=change.name,
+    )
+    if _keeps_user(change, state):
+        text = say(
+            "The user {name} already exists, with this prefix. Continuing only issues "
+            "another certificate for it.",
+            name=change.name,
+        )
+    return warning("application_exists", text)
+
+
 def _roles_of(state: AuthState, user: str) -> tuple[str, ...]:
     if user not in state.users:
         raise no_such_user_error(user)
@@ -256,4 +325,5 @@ _PLANNERS: Mapping[
     ChangeKind.ADD_ROLE: _add_role,
     ChangeKind.CHANGE_ROLE: _change_role,
     ChangeKind.REMOVE_ROLE: _remove_role,
+    ChangeKind.ADD_APPLICATION: _add_application,
 }

@@ -100,7 +100,10 @@ def _change_user(data: QueryDict, subject: str) -> AuthChange:
 
 
 def _roles_context(_name: str, shown: ShownState, _subject: str) -> Context:
-    return {"role_names": sorted({ROOT, *shown.state.roles})}
+    """Offer each role with its permissions, and root last."""
+    roles = {role.name: role.permissions for role in shown.view.roles}
+    roles.pop(ROOT, None)
+    return {"role_choices": [*roles.items(), (ROOT, ())]}
 
 
 def _user_context(name: str, shown: ShownState, subject: str) -> Context:

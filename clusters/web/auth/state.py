@@ -8,12 +8,14 @@ from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
 from clusters.actions.authentication import read_auth
+from clusters.core.auth.applications import find_application
 from clusters.core.auth.state import AuthState
 from clusters.core.errors import ConflictError, LimitError
 from clusters.queries.authentication import (
     AuthView,
     auth_events,
     auth_view,
+    cluster_clients,
     last_known_auth,
 )
 from clusters.queries.texts import translate
@@ -58,9 +60,15 @@ def load_state(request: HttpRequest, name: str) -> ShownState:
 @handle_panel_errors
 @managed_only
 def show(request: HttpRequest, name: str) -> HttpResponse:
+    shown, clients = load_state(request, name), cluster_clients(name)
     context = {
         "name": name,
-        "shown": load_state(request, name),
+        "shown": shown,
+        "applications": {
+            user
+            for user in shown.state.users
+            if find_application(user, shown.state, clients)
+        },
         "auth_events": auth_events(name, _EVENTS),
     }
     return render(request, "clusters/auth/show.html", context)

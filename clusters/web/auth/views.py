@@ -12,14 +12,10 @@ from django.views.decorators.http import require_http_methods
 from clusters.actions.authentication import change_auth
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.queries.texts import translate
-from clusters.web.auth import state
+from clusters.web.auth import applications, state
 from clusters.web.auth.forms import FORMS, AuthForm
-from clusters.web.responses import (
-    error_context,
-    error_status,
-    get_actor,
-    requires,
-)
+from clusters.web.auth.submitted import accepted_codes, refusal_context
+from clusters.web.responses import error_status, get_actor, requires
 
 _PASSWORD_FIELDS = ("password", "root_password", "repeated")
 
@@ -33,11 +29,12 @@ def edit(request: HttpRequest, name: str, form: AuthForm) -> HttpResponse:
         return _render_form(request, name, form)
     try:
         change = form.parse(request.POST, request.GET.get("name", ""))
-        accept = tuple(request.POST.getlist("accept"))
-        change_auth(actor, name, replace(change, accept=accept))
+        change_auth(actor, name, replace(change, accept=accepted_codes(request)))
     except (SpecError, ConflictError) as error:
         return _render_form(request, name, form, error)
     messages.success(request, str(form.done))
+    if application := request.GET.get("application"):
+        return redirect(applications.application_url(name, application))
     return redirect("cluster_auth", name=name)
 
 
@@ -50,11 +47,10 @@ def _render_form(
             raise error
         return redirect("cluster_auth", name=name)
     context = form.context(name, shown, subject)
-    problems = error.problems if isinstance(error, SpecError) else ()
-    warnings = [*context.get("warnings", ()), *(p for p in problems if p.can_accept)]
+    expected, accepted = context.pop("warnings", ()), accepted_codes(request)
     entered = request.POST.copy()
     had_password = [entered.pop(field, [""])[0] for field in _PASSWORD_FIELDS]
-    context |= {
+    context |= refusal_context(error, expected) | {
         "name": name,
         "shown": shown,
         "subject": subject,
@@ -62,11 +58,10 @@ def _render_form(
         "had_password": any(had_password),
         "entered": entered,
         "chosen": dict(entered.lists()),
-        "notes": {p.field: translate(p.text) for p in problems if not p.can_accept},
-        "warnings": {p.code: translate(p.text) for p in warnings},
-        # The browser checks these, so that a password need not be entered again.
-        "required_warnings": [p.code for p in context.get("warnings", ())],
-        "conflict": error_context(error) if isinstance(error, ConflictError) else None,
+        "accepted": accepted,
+        # The browser requires these, so that a password need not be entered again.
+        "expected": {p.code: translate(p.text) for p in expected},
+        "accepts_expected": all(p.code in accepted for p in expected),
     }
     status = error_status(error) if error else 200
     return render(request, form.template, context, status=status)
@@ -76,5 +71,7 @@ def routes() -> list[URLPattern]:
     base = "clusters/<slug:name>/"
     return [
         path(f"{base}auth/", state.show, name="cluster_auth"),
+        path(f"{base}auth/add-application/", applications.add, name="application_add"),
+        path(f"{base}auth/application/", applications.show, name="application"),
         *(path(base + f.path, edit, {"form": f}, name=f.url_name) for f in FORMS),
     ]

@@ -38,6 +38,7 @@ from clusters.queries.tls.client_certificates import (
     require_tls,
 )
 from clusters.queries.tls.delivery import pending_members
+from clusters.web.auth.submitted import accepted_codes, refusal_context
 from clusters.web.managed_only import managed_only
 from clusters.web.responses import (
     error_status,
@@ -91,11 +92,12 @@ def issue(request: HttpRequest, name: str) -> HttpResponse:
             name=request.POST.get("name", ""),
             for_gateway=bool(request.POST.get("for_gateway")),
             days=parse_duration(days, DAY) or 0,
+            accept=accepted_codes(request),
         )
     except SpecError as error:
         return _render_form(request, name, error)
     with marking_times(is_page=False):
-        content = _zip(client_bundle(name, issued))
+        content = zip_files(client_bundle(name, issued))
     filename = f"{bundle_name(name, issued.name)}.zip"
     response = _attachment(content, filename, "application/zip")
     response["Content-Location"] = f"{request.path}?issued={issued.serial}"
@@ -130,13 +132,13 @@ def download_ca(_request: HttpRequest, name: str) -> HttpResponse:
 def _render_form(
     request: HttpRequest, name: str, error: SpecError | None = None
 ) -> HttpResponse:
-    problems = error.problems if error else ()
+    refusal = refusal_context(error)
     context = {
         "name": name,
         **_issued(request, name),
         "clients": {
             "entered": request.POST,
-            "notes": {problem.field: translate(problem.text) for problem in problems},
+            **refusal,
             **_LIFETIMES,
         },
     }
@@ -154,7 +156,7 @@ def _issued(request: HttpRequest, name: str) -> dict[str, Any]:
     return {"name": name, "issued": row, "examples": examples}
 
 
-def _zip(files: Mapping[str, str]) -> bytes:
+def zip_files(files: Mapping[str, str]) -> bytes:
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w") as archive:
         for name, text in files.items():

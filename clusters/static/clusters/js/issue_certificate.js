@@ -24,6 +24,7 @@ async function issue(form) {
   // The server explains a refusal on a page, and never accepts the same form twice.
   if (!issued) return form.submit();
   form.reset();
+  form.querySelector("[data-warning-code]")?.remove();
   form.elements.previous.value = issued; // the same values are now a new request
   const result = document.getElementById("issued");
   result.innerHTML = (await fetchFragment(`${issued}&part=live`)) ?? "";

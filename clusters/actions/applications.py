@@ -1,0 +1,73 @@
+"""Add an application: its etcd role and user, and its password or certificate."""
+
+import secrets
+
+from django.views.decorators.debug import sensitive_variables
+
+from clusters.actions.authentication import change_auth, refuse_discovery_store
+from clusters.actions.lookup import find_cluster
+from clusters.actions.policy import Policy, action
+from clusters.actions.submission import Actor
+from clusters.actions.tls.client_certificates import require_issuer, sign_certificate
+from clusters.core.auth.access_warnings import not_enforced_warning
+from clusters.core.auth.applications import (
+    ApplicationRequest,
+    Login,
+    resolve_application,
+    validate_application,
+)
+from clusters.core.auth.change import AuthChange, ChangeKind
+from clusters.core.errors import SpecError
+from clusters.queries.advisory import report_advisory
+from clusters.queries.applications import AddedApplication, issues_certificates
+
+# As hexadecimal digits, which no shell, URL or configuration file needs quoted.
+_PASSWORD_BYTES = 16
+
+
+@sensitive_variables()
+@action(
+    "etcd_auth.add_application",
+    Policy.CHANGE_MANAGED_CLUSTER,
+    cluster="name",
+    target="request.name",
+)
+def add_application(
+    actor: Actor, name: str, request: ApplicationRequest
+) -> AddedApplication:
+    """Return the only copy of the application's secrets.
+
+    Repeating an interrupted request completes it. Once the user exists, that needs the
+    warning `application_exists` accepted.
+    """
+    cluster, has_tls = find_cluster(name), issues_certificates(name)
+    if problems := tuple(validate_application(request, has_tls=has_tls)):
+        raise SpecError(problems)
+    refuse_discovery_store(cluster)
+    if has_tls:
+        require_issuer(cluster)  # before anything changes in etcd
+    application = resolve_application(request, has_tls=has_tls)
+    has_password = application.login == Login.PASSWORD
+    password = secrets.token_hex(_PASSWORD_BYTES) if has_password else None
+    change = AuthChange(
+        kind=ChangeKind.ADD_APPLICATION,
+        name=application.name,
+        password=password,
+        no_password=not has_password,
+        grant=(application.permission,),
+        accept=request.accept,
+    )
+    state = change_auth(actor, name, change)
+    certificate = None
+    if has_tls:
+        certificate = sign_certificate(
+            actor, name, application.name, for_gateway=has_password, days=request.days
+        )
+    if not state.enabled:
+        report_advisory([not_enforced_warning(name, application.prefix)])
+    return AddedApplication(
+        application=application,
+        is_enforced=state.enabled,
+        password=password,
+        certificate=certificate,
+    )

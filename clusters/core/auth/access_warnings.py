@@ -1,0 +1,128 @@
+"""Advisory warnings about credentials that allow nothing, or more than it seems."""
+
+from collections.abc import Iterator
+
+from clusters.core.auth.applications import is_open_ended
+from clusters.core.auth.change import AuthChange, ChangeKind
+from clusters.core.auth.clients import Clients, advisory_warning, join_names
+from clusters.core.auth.permissions import KeyRange, Scope, format_key
+from clusters.core.auth.state import ROOT, AuthState
+from clusters.core.errors import Problem
+from clusters.core.text import say
+from clusters.core.tls_state import TlsMode
+
+
+def access_warnings(
+    change: AuthChange, clients: Clients, after: AuthState
+) -> Iterator[Problem]:
+    """Yield the warnings about a new user or application, given the resulting state."""
+    if change.kind == ChangeKind.ADD_USER:
+        yield from _user_warnings(change, clients, after)
+    if change.kind == ChangeKind.ADD_APPLICATION:
+        yield from _prefix_warnings(change.name, change.grant[0].keys, after)
+        yield from _earlier_certificate_warnings(change.name, clients)
+
+
+def certificate_warnings(
+    name: str, clients: Clients, state: AuthState, *, for_gateway: bool
+) -> Iterator[Problem]:
+    """Yield a warning if, with authentication on, the certificate could do nothing."""
+    others = state.users.keys() - {ROOT, clients.panel_user}
+    if for_gateway and not any(map(state.has_access, others)):
+        text = say(
+            "Authentication is on, so a client with a gateway certificate also needs a "
+            "user with a password, and none but root has permissions. To get all of "
+            "them at once, add an application ({add}).",
+            add=f"{_add_command(clients)} --login password",
+        )
+        yield advisory_warning("certificate_without_access", text)
+    elif not for_gateway and not state.has_access(name):
+        text = say(
+            "Authentication is on, and there is no etcd user {name} with permissions, "
+            "so this certificate gets “permission denied”. To get a role, a user and a "
+            "certificate at once, add an application ({add}).",
+            name=name,
+            add=_add_command(clients),
+        )
+        yield advisory_warning("certificate_without_access", text)
+
+
+def not_enforced_warning(cluster: str, prefix: str) -> Problem:
+    text = say(
+        "Authentication is off, so the prefix {prefix} is not enforced yet: every "
+        "client can read and write every key. To enforce it, enable authentication "
+        "({enable}).",
+        prefix=prefix,
+        enable=f"etcdpanel auth enable {cluster}",
+    )
+    return advisory_warning("prefix_not_enforced", text)
+
+
+def _user_warnings(
+    change: AuthChange, clients: Clients, after: AuthState
+) -> Iterator[Problem]:
+    if not after.has_access(change.name):
+        text = say(
+            "The user {name} has no role with permissions, so with authentication on "
+            "it gets “permission denied”. Grant it such a role, or add an application, "
+            "which creates the role too ({add}).",
+            name=change.name,
+            add=_add_command(clients),
+        )
+        yield advisory_warning("user_without_access", text)
+    if change.no_password and clients.tls == TlsMode.OFF:
+        text = say(
+            "The cluster has no TLS, so a user without a password cannot log in, and "
+            "etcd cannot add a password later. Give it one, or add an application "
+            "({add}).",
+            add=_add_command(clients),
+        )
+        yield advisory_warning("user_cannot_log_in", text)
+
+
+def _prefix_warnings(role: str, keys: KeyRange, after: AuthState) -> Iterator[Problem]:
+    prefix = format_key(keys.key)
+    if prefix == "/":
+        text = say(
+            "The prefix / covers every key that begins with a slash, including those "
+            "of other applications. A prefix such as /{name}/ keeps them apart.",
+            name=role,
+        )
+        yield advisory_warning("prefix_wide", text)
+    elif is_open_ended(keys.key.decode(errors="replace")):
+        text = say(
+            "The prefix {prefix} also covers keys such as {prefix}2/x. To exclude "
+            "them, use {prefix}/ instead.",
+            prefix=prefix,
+        )
+        yield advisory_warning("prefix_wide", text)
+    sharing = [
+        other
+        for other, permissions in after.roles.items()
+        if other not in {role, ROOT}
+        and any(
+            p.keys.scope != Scope.ALL and p.keys.overlaps(keys) for p in permissions
+        )
+    ]
+    if sharing:
+        text = say(
+            "These roles also have access to keys under {prefix}: {roles}.",
+            prefix=prefix,
+            roles=join_names(sharing),
+        )
+        yield advisory_warning("prefix_shared", text)
+
+
+def _earlier_certificate_warnings(name: str, clients: Clients) -> Iterator[Problem]:
+    if name in clients.names:
+        text = say(
+            "Certificates that were issued earlier for {name} stay valid, and have the "
+            "same access. Revoke those that you do not use ({revoke}).",
+            name=name,
+            revoke=f"etcdpanel certificate revoke {clients.cluster} SERIAL",
+        )
+        yield advisory_warning("earlier_certificates", text)
+
+
+def _add_command(clients: Clients) -> str:
+    return f"etcdpanel application add {clients.cluster} NAME PREFIX"

@@ -1,0 +1,141 @@
+"""An application: an etcd user and a role of one name, with access to one prefix."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from enum import StrEnum
+
+from clusters.core.auth.change import MAX_KEY_BYTES
+from clusters.core.auth.clients import Clients
+from clusters.core.auth.permissions import (
+    Access,
+    KeyRange,
+    Permission,
+    Scope,
+    format_key,
+    parse_key,
+)
+from clusters.core.auth.state import ALL_KEYS_ROLE, AuthState
+from clusters.core.errors import Problem, field_problem
+from clusters.core.text import say
+from clusters.core.tls.client_certificates import DEFAULT_DAYS, validate_request
+from clusters.core.tls_state import TlsMode
+
+
+class Login(StrEnum):
+    """How an application proves its name.
+
+    With TLS, a password comes with a gateway certificate, which names no user.
+    """
+
+    CERTIFICATE = "certificate"
+    PASSWORD = "password"  # noqa: S105 (the name of a choice)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Application:
+    """An application; `prefix` is in the notation of `format_key`."""
+
+    name: str
+    prefix: str
+    login: Login
+
+    @property
+    def permission(self) -> Permission:
+        return Permission(KeyRange.of_prefix(parse_key(self.prefix)))
+
+    @property
+    def example_key(self) -> str:
+        """Return a key under the prefix, as plain text."""
+        prefix = parse_key(self.prefix).decode()
+        return f"{prefix}/hello" if is_open_ended(prefix) else f"{prefix}hello"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ApplicationRequest:
+    """An application to add. Without `prefix`, it gets /NAME/. Without `login`, it gets
+    a certificate if the cluster has TLS. `days` is the certificate's lifetime.
+    """
+
+    name: str
+    prefix: str | None = None
+    login: str = ""
+    days: int = DEFAULT_DAYS
+    accept: tuple[str, ...] = ()
+
+
+def validate_application(
+    request: ApplicationRequest, *, has_tls: bool
+) -> Iterator[Problem]:
+    """Yield the problems that do not depend on etcd's users and roles."""
+    name, login = request.name.strip(), request.login.strip().lower()
+    # Also without TLS: the user may need a certificate of its name later.
+    yield from validate_request(name, request.days)
+    if ":" in name:
+        text = say("Leave out the colon: etcdctl takes what follows as the password.")
+        yield field_problem("name", "invalid", text)
+    if name == ALL_KEYS_ROLE:
+        text = say("The name {name} is reserved for a role of the panel.", name=name)
+        yield field_problem("name", "name_reserved", text)
+    if request.prefix is not None:
+        yield from _prefix_problems(request.prefix.strip())
+    if login not in {"", *Login}:
+        yield field_problem("login", "invalid", say("Choose certificate or password."))
+    elif login == Login.CERTIFICATE and not has_tls:
+        text = say("A certificate needs TLS. Choose a password, or enable TLS first.")
+        yield field_problem("login", "tls_not_enabled", text)
+
+
+def resolve_application(request: ApplicationRequest, *, has_tls: bool) -> Application:
+    """Return the application of a valid request, with the defaults filled in."""
+    name = request.name.strip()
+    prefix = f"/{name}/" if request.prefix is None else request.prefix.strip()
+    default = Login.CERTIFICATE if has_tls else Login.PASSWORD
+    return Application(
+        name=name,
+        prefix=format_key(parse_key(prefix)),
+        login=Login(request.login.strip().lower() or default),
+    )
+
+
+def find_application(
+    name: str, state: AuthState, clients: Clients
+) -> Application | None:
+    """Return the application that this user is, judged by its role and certificates."""
+    permissions = state.roles.get(name, ())
+    if state.users.get(name) != (name,) or len(permissions) != 1:
+        return None
+    keys, access = permissions[0].keys, permissions[0].access
+    is_prefix = keys.scope == Scope.PREFIX and _is_text(keys.key)
+    if not is_prefix or access != Access.READWRITE:
+        return None
+    has_password = clients.tls == TlsMode.OFF or name in clients.gateway_names
+    login = Login.PASSWORD if has_password else Login.CERTIFICATE
+    return Application(name=name, prefix=format_key(keys.key), login=login)
+
+
+def is_open_ended(prefix: str) -> bool:
+    """Return whether the prefix ends within a word, as /app does within /app2."""
+    return prefix[-1:].isalnum()
+
+
+def _prefix_problems(prefix: str) -> Iterator[Problem]:
+    if not prefix:
+        text = say("Enter a prefix, such as /app/. An empty one would mean all keys.")
+        yield field_problem("prefix", "required", text)
+    elif not prefix.isprintable() or not _is_text(parse_key(prefix)):
+        text = say("Use printable characters. For other prefixes, add a role instead.")
+        yield field_problem("prefix", "invalid", text)
+    elif len(parse_key(prefix)) > MAX_KEY_BYTES:
+        text = say("Use at most {most} bytes.", most=MAX_KEY_BYTES)
+        yield field_problem("prefix", "too_long", text)
+    elif prefix.endswith("*"):
+        text = say(
+            "Leave out the *: a prefix covers all keys that begin with it. If the keys "
+            "contain an asterisk, write it as {escape}.",
+            escape=r"\x2a",
+        )
+        yield field_problem("prefix", "invalid", text)
+
+
+def _is_text(key: bytes) -> bool:
+    return key.decode(errors="surrogateescape").isprintable()
