@@ -1,17 +1,17 @@
 """An application's credentials, and the examples that use them."""
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
-from clusters.core.auth.applications import Application
+from clusters.core.auth.applications import Application, Login, find_application
+from clusters.core.auth.state import AuthState
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import issuing_generation
-from clusters.core.tls.snippets import Snippet, client_snippets
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.clusters.client_bundle import client_bundle
-from clusters.queries.clusters.client_commands import snippet_target
-from clusters.queries.clusters.detail import ClusterPage, cluster_page
+from clusters.queries.clusters.connection_examples import Example
+from clusters.queries.clusters.credential_examples import application_examples
+from clusters.queries.clusters.detail import cluster_page
 from clusters.queries.texts import translate
-from clusters.queries.tls.client_certificates import IssuedCertificate
+from clusters.queries.tls.client_certificates import IssuedCertificate, certificate_list
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -22,17 +22,6 @@ class AddedApplication:
     is_enforced: bool
     password: str | None = field(repr=False)
     certificate: IssuedCertificate | None
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class ApplicationExample:
-    """One example for one client location."""
-
-    location: str
-    language: str
-    title: str
-    text: str
-    help: str
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -47,13 +36,13 @@ class ApplicationView:
     after_enabling: str
     password: str | None = field(repr=False)
     certificate: IssuedCertificate | None
-    examples: tuple[ApplicationExample, ...]
+    examples: tuple[Example, ...]
 
 
 def application_view(cluster_name: str, added: AddedApplication) -> ApplicationView:
     application, is_enforced = added.application, added.is_enforced
     page = cluster_page(cluster_name)
-    examples = application_examples(page, application, is_enforced=is_enforced)
+    tabs = application_examples(page, application, is_enforced=is_enforced).locations
     return ApplicationView(
         name=application.name,
         prefix=application.prefix,
@@ -63,17 +52,20 @@ def application_view(cluster_name: str, added: AddedApplication) -> ApplicationV
         after_enabling="" if is_enforced else describe_enabling(cluster_name),
         password=added.password,
         certificate=added.certificate,
-        examples=tuple(
-            ApplicationExample(
-                location="machine",
-                language=each.key,
-                title=each.title,
-                text=each.text,
-                help=translate(each.help),
-            )
-            for each in examples["snippets"]
-        ),
+        examples=tuple(tab.with_notes(one) for tab in tabs for one in tab.examples),
     )
+
+
+def existing_application(
+    cluster_name: str, user: str, state: AuthState
+) -> Application | None:
+    """Return the application that a user is; it logs in as its newest certificate."""
+    login = Login.PASSWORD
+    if issues_certificates(cluster_name):
+        own = (row for row in certificate_list(cluster_name) if row.name == user)
+        for_gateway = next((row.for_gateway for row in own), False)
+        login = Login.PASSWORD if for_gateway else Login.CERTIFICATE
+    return find_application(user, state, login)
 
 
 def issues_certificates(cluster_name: str) -> bool:
@@ -82,27 +74,13 @@ def issues_certificates(cluster_name: str) -> bool:
     return issuing_generation(cluster.to_spec(cluster.members.all())) is not None
 
 
-def application_examples(
-    cluster: ClusterPage, application: Application, *, is_enforced: bool
-) -> dict[str, list[Snippet]]:
-    """Return the examples that work with the application's credentials."""
-    target = snippet_target(cluster, wants_login=is_enforced)
-    target = replace(target, key=application.example_key, user=application.name)
-    return {"snippets": list(client_snippets(target)) if target.endpoints else []}
-
-
-def application_files(cluster_name: str, added: AddedApplication) -> dict[str, str]:
-    """Return the files of the application's certificate, if it has one, by name."""
-    return client_bundle(cluster_name, added.certificate) if added.certificate else {}
-
-
 def describe_enabling(cluster_name: str) -> str:
     """Say what enabling authentication means for an application's examples."""
     text = say("The examples keep working when you enable it.")
     if not issues_certificates(cluster_name):
         text = say(
-            "Python, Java and Node.js cannot log in while it is off, so their examples "
-            "do not. Once you enable it, they are refused until you use the examples "
-            "with a login. The other examples keep working."
+            "Until it is on, Python, Java and Node.js cannot log in, so their examples "
+            "use no password. Afterwards they are refused: take their new examples "
+            "from Users and roles. The other examples keep working."
         )
     return translate(text)

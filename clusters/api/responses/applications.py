@@ -3,15 +3,16 @@
 from clusters.api.responses.base import Answer
 from clusters.api.responses.certificates import IssuedCertificateAnswer
 from clusters.api.responses.derived import derived_from, described
-from clusters.queries.applications import ApplicationExample, ApplicationView
+from clusters.queries.applications import ApplicationView
+from clusters.queries.clusters.connection_examples import Example
 
 
-@derived_from(ApplicationExample)
+@derived_from(Example, exclude=("uses_gateway",))
 class ApplicationExampleAnswer(Answer):
     """Commands or code that write and read a key under the prefix."""
 
     location = described("Where it runs: `machine`, `container` or `remote`.")
-    language = described("Such as `etcdctl`, `curl` or `python`.")
+    language = described("Such as `etcdctl`, `curl` or `python`.", source="key")
     text = described(
         "It reads the certificate's files from the current folder, and the password "
         "from `ETCD_PASSWORD`."

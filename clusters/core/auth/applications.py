@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from clusters.core.auth.change import MAX_KEY_BYTES
-from clusters.core.auth.clients import Clients
 from clusters.core.auth.permissions import (
     Access,
     KeyRange,
@@ -18,7 +17,6 @@ from clusters.core.auth.state import ALL_KEYS_ROLE, AuthState
 from clusters.core.errors import Problem, field_problem
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import DEFAULT_DAYS, validate_request
-from clusters.core.tls_state import TlsMode
 
 
 class Login(StrEnum):
@@ -44,10 +42,13 @@ class Application:
         return Permission(KeyRange.of_prefix(parse_key(self.prefix)))
 
     @property
+    def key_prefix(self) -> str:
+        """Return the prefix as plain text."""
+        return parse_key(self.prefix).decode()
+
+    @property
     def example_key(self) -> str:
-        """Return a key under the prefix, as plain text."""
-        prefix = parse_key(self.prefix).decode()
-        return f"{prefix}/hello" if is_open_ended(prefix) else f"{prefix}hello"
+        return _key_under(self.key_prefix)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -98,19 +99,21 @@ def resolve_application(request: ApplicationRequest, *, has_tls: bool) -> Applic
 
 
 def find_application(
-    name: str, state: AuthState, clients: Clients
+    name: str, state: AuthState, login: Login = Login.PASSWORD
 ) -> Application | None:
-    """Return the application that this user is, judged by its role and certificates."""
+    """Return the application that a user is; etcd does not tell how it logs in."""
     permissions = state.roles.get(name, ())
-    if state.users.get(name) != (name,) or len(permissions) != 1:
+    is_alone = state.users.get(name) == (name,) and len(permissions) == 1
+    if not is_alone or not _is_writable_prefix(permissions[0]):
         return None
-    keys, access = permissions[0].keys, permissions[0].access
-    is_prefix = keys.scope == Scope.PREFIX and _is_text(keys.key)
-    if not is_prefix or access != Access.READWRITE:
-        return None
-    has_password = clients.tls == TlsMode.OFF or name in clients.gateway_names
-    login = Login.PASSWORD if has_password else Login.CERTIFICATE
-    return Application(name=name, prefix=format_key(keys.key), login=login)
+    prefix = format_key(permissions[0].keys.key)
+    return Application(name=name, prefix=prefix, login=login)
+
+
+def choose_example_key(user: str, state: AuthState) -> str:
+    """Return a key under a prefix that the user may read and write, or else hello."""
+    writable = filter(_is_writable_prefix, state.permissions_of(user))
+    return _key_under(next((each.keys.key.decode() for each in writable), ""))
 
 
 def is_open_ended(prefix: str) -> bool:
@@ -135,6 +138,15 @@ def _prefix_problems(prefix: str) -> Iterator[Problem]:
             escape=r"\x2a",
         )
         yield field_problem("prefix", "invalid", text)
+
+
+def _key_under(prefix: str) -> str:
+    return f"{prefix}/hello" if is_open_ended(prefix) else f"{prefix}hello"
+
+
+def _is_writable_prefix(permission: Permission) -> bool:
+    is_prefix = permission.keys.scope == Scope.PREFIX and _is_text(permission.keys.key)
+    return is_prefix and permission.access == Access.READWRITE
 
 
 def _is_text(key: bytes) -> bool:

@@ -4,6 +4,7 @@ import textwrap
 from argparse import Namespace
 from dataclasses import asdict
 from pathlib import Path
+from typing import Any
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -21,16 +22,17 @@ from clusters.management.certificates import require_absent
 from clusters.management.files import write_files
 from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.queries.applications import (
-    AddedApplication,
     ApplicationView,
-    application_files,
     application_view,
     issues_certificates,
 )
-from clusters.queries.clusters.client_bundle import BUNDLE_FILES
-from clusters.queries.tls.client_certificates import bundle_name
-
-_LANGUAGES = ("etcdctl", "curl", "python", "go", "java", "node", "patroni")
+from clusters.queries.clusters.client_bundle import BUNDLE_FILES, client_bundle
+from clusters.queries.clusters.connection_examples import (
+    parse_language,
+    require_location,
+)
+from clusters.queries.clusters.detail import cluster_page
+from clusters.queries.tls.client_certificates import IssuedCertificate, bundle_name
 
 
 class Command(PanelCommand):
@@ -60,15 +62,13 @@ class Command(PanelCommand):
         )
         parser.add_argument(
             "--language",
-            type=str.lower,
-            choices=_LANGUAGES,
-            help=_("language of the example (default etcdctl, or else curl)"),
+            default="",
+            help=_("language of the example: etcdctl, curl, python, go, java or node"),
         )
         parser.add_argument(
             "--location",
-            type=str.lower,
-            choices=[location.value for location in ClientLocation],
-            help=_("where the example runs (default remote if possible, else machine)"),
+            default="",
+            help=_("where that client runs: %s") % ", ".join(ClientLocation),
         )
         parser.add_argument(
             "--to",
@@ -91,6 +91,9 @@ class Command(PanelCommand):
         add_accept(parser)
 
     def run(self, args: Namespace) -> ExitCode:
+        # Check all input first: afterwards, an error would lose the secrets.
+        language = args.language and parse_language(args.language)
+        location = require_location(cluster_page(args.name), args.location)
         folder = None
         if issues_certificates(args.name) and (args.to or not args.json):
             folder = Path(args.to or bundle_name(args.name, args.application.strip()))
@@ -101,24 +104,22 @@ class Command(PanelCommand):
             lambda codes: add_application(self.actor, args.name, _request(args, codes)),
             _("Continue anyway? [y/N] "),
         )
-        paths = self._write(args.name, added, folder) if folder else []
+        paths = []
+        if folder and added.certificate:
+            paths = self._write(args.name, added.certificate, folder)
         view = application_view(args.name, added)
         if args.json:
-            shown = asdict(view)
-            if paths:
-                del shown["certificate"]["key"]
-            self.print_json(shown | {"files": [str(path) for path in paths]})
+            self.print_json(_as_json(view, paths))
         else:
             self._print_credentials(view, paths)
-            self._print_example(view, args)
+            self._print_example(view, language, location)
         return ExitCode.DONE
 
-    def _write(self, name: str, added: AddedApplication, folder: Path) -> list[Path]:
+    def _write(self, name: str, issued: IssuedCertificate, folder: Path) -> list[Path]:
         try:
-            return write_files(folder, application_files(name, added), is_private=True)
+            return write_files(folder, client_bundle(name, issued), is_private=True)
         except (SpecError, KeyboardInterrupt):
-            if added.certificate:
-                revoke_certificate(self.actor, name, added.certificate.serial)
+            revoke_certificate(self.actor, name, issued.serial)
             self.print_error(
                 _(
                     "The user was added, but its certificate was not saved, and has "
@@ -143,26 +144,32 @@ class Command(PanelCommand):
             self.print_line(_("Its password, which is shown only this once:"))
             self.print_line(f"export ETCD_PASSWORD={view.password}")
 
-    def _print_example(self, view: ApplicationView, args: Namespace) -> None:
-        """Print the requested example, or else say why not and print the closest."""
-        ranked = sorted(
-            view.examples,
-            key=lambda each: (
-                each.location != (args.location or ClientLocation.REMOTE),
-                each.language != args.language,
-            ),
-        )
-        if not ranked:
+    def _print_example(
+        self, view: ApplicationView, language: str, location: str
+    ) -> None:
+        here = [each for each in view.examples if each.location == location]
+        if not here:
             return
-        example = ranked[0]
+        example = next((each for each in here if each.key == language), here[0])
         self.print_line()
-        if {args.location, args.language} - {None, example.location, example.language}:
+        if language not in {"", example.key}:
             self.print_line(
-                _("The requested example would not work here. This one does instead:")
+                _("The requested example does not work with this login. This one does:")
             )
         self.print_line(textwrap.fill(f"{example.title}: {example.help}", 80))
         self.print_line()
         self.print_line(example.text)
+
+
+def _as_json(view: ApplicationView, paths: list[Path]) -> dict[str, Any]:
+    """Return the fields of the REST response, without a key that is in a file."""
+    shown = asdict(view) | {"files": [str(path) for path in paths]}
+    for example in shown["examples"]:
+        example["language"] = example.pop("key")
+        del example["uses_gateway"]
+    if paths:
+        del shown["certificate"]["key"]
+    return shown
 
 
 def _request(args: Namespace, accept: tuple[str, ...]) -> ApplicationRequest:

@@ -7,7 +7,7 @@ from django.utils.translation import gettext as _
 
 from clusters.core.tls.client_files import CA_FILE, CERTIFICATE_FILE, KEY_FILE
 from clusters.queries.clusters.client_commands import describe_location, main_location
-from clusters.queries.clusters.connection_examples import connection_examples
+from clusters.queries.clusters.credential_examples import certificate_examples
 from clusters.queries.clusters.detail import ClusterPage, cluster_page
 from clusters.queries.tls.client_certificates import IssuedCertificate
 
@@ -16,11 +16,9 @@ BUNDLE_FILES = (CA_FILE, CERTIFICATE_FILE, KEY_FILE, README_FILE)
 _WIDTH = 80
 
 
-def client_bundle(
-    cluster_name: str, issued: IssuedCertificate, *, key: str = "hello"
-) -> dict[str, str]:
-    """Return the contents of BUNDLE_FILES by name. The examples put and get `key`."""
-    paragraphs = _readme(cluster_page(cluster_name), issued, key)
+def client_bundle(cluster_name: str, issued: IssuedCertificate) -> dict[str, str]:
+    """Return the contents of BUNDLE_FILES by name."""
+    paragraphs = _readme(cluster_page(cluster_name), issued)
     return {
         CA_FILE: issued.ca,
         CERTIFICATE_FILE: issued.certificate,
@@ -29,7 +27,7 @@ def client_bundle(
     }
 
 
-def _readme(cluster: ClusterPage, issued: IssuedCertificate, key: str) -> Iterator[str]:
+def _readme(cluster: ClusterPage, issued: IssuedCertificate) -> Iterator[str]:
     yield "# " + _("Client certificate %(name)s for %(cluster)s") % {
         "name": issued.name,
         "cluster": cluster.name,
@@ -39,8 +37,7 @@ def _readme(cluster: ClusterPage, issued: IssuedCertificate, key: str) -> Iterat
         "date": f"{issued.expires_at:%Y-%m-%d %H:%M} UTC",
     }
     yield _("Keep client.key secret; the panel has no copy. Run these in this folder.")
-    found = connection_examples(cluster, key=key)
-    found = found.for_certificate(for_gateway=issued.for_gateway)
+    found = certificate_examples(cluster, issued)
     main = found.get(main_location(cluster).location)
     for place in found.locations:
         notes = [describe_location(place.access)]

@@ -80,6 +80,11 @@ class LocationExamples:
     def services(self) -> list[Example]:
         return [one for one in self.examples if one.key in SERVICES]
 
+    def with_notes(self, example: Example) -> Example:
+        """Return the example with a help that also says where it works."""
+        notes = (describe_location(self.access), self.auto_sync_note, example.help)
+        return replace(example, help=" ".join(filter(None, notes)))
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ConnectionExamples:
@@ -115,10 +120,19 @@ class ConnectionExamples:
 
 
 def connection_examples(
-    cluster: ClusterPage, *, key: str = "hello", user: str = ""
+    cluster: ClusterPage,
+    *,
+    key: str = "hello",
+    user: str = "",
+    wants_login: bool | None = None,
 ) -> ConnectionExamples:
-    """Return examples that put and get `key`, as `user` if authentication is on."""
+    """Return examples that put and get `key`, as `user` if they log in.
+
+    By default, they do if authentication is on.
+    """
     row, commands = find_cluster(cluster.name), client_commands(cluster)
+    if wants_login is not None:
+        commands = replace(commands, wants_login=wants_login)
     spec, views = row.to_spec(row.members.all()), cluster.require_locations()
     shortcuts = list(etcdctl_shortcuts(cluster, commands, key, user))
 
@@ -161,19 +175,28 @@ def find_example(cluster: ClusterPage, language: str, location: str) -> Example:
     The defaults, for "", are etcdctl and the main location.
     """
     require_managed(cluster.name)
-    language = _parse_choice("language", language or "etcdctl", CLIENTS)
-    location = location or main_location(cluster).location
-    location = _parse_choice("location", location, ClientLocation)
-    tab = connection_examples(cluster).get(location)
-    if not tab.examples:
-        text = say("{first} {then}", first=tab.access.reason, then=tab.access.cure)
-        raise SpecError([Problem(field="location", code="no_endpoints", text=text)])
+    language = parse_language(language or "etcdctl")
+    tab = connection_examples(cluster).get(require_location(cluster, location))
     for example in tab.examples:
         if example.key == language:
-            notes = (describe_location(tab.access), tab.auto_sync_note, example.help)
-            return replace(example, help=" ".join(filter(None, notes)))
+            return tab.with_notes(example)
     text = say("kube-apiserver cannot log in with a password. Enable TLS first.")
     raise SpecError([Problem(field="language", code="invalid", text=text)])
+
+
+def parse_language(language: str) -> str:
+    return _parse_choice("language", language, CLIENTS)
+
+
+def require_location(cluster: ClusterPage, location: str) -> str:
+    """Return the location, for "" the main one; SpecError if it has no endpoints."""
+    location = location or main_location(cluster).location
+    location = _parse_choice("location", location, ClientLocation)
+    view = cluster.require_locations().get(location)
+    if not view.urls:
+        text = say("{first} {then}", first=view.reason, then=view.cure)
+        raise SpecError([Problem(field="location", code="no_endpoints", text=text)])
+    return location
 
 
 def _parse_choice(field: str, given: str, known: Iterable[str]) -> str:

@@ -15,17 +15,17 @@ from clusters.actions.applications import add_application
 from clusters.core.auth.applications import (
     Application,
     ApplicationRequest,
-    find_application,
 )
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.queries.applications import (
     AddedApplication,
-    application_examples,
-    application_files,
     describe_enabling,
+    existing_application,
     issues_certificates,
 )
-from clusters.queries.authentication import cluster_clients, is_auth_enabled
+from clusters.queries.authentication import is_auth_enabled
+from clusters.queries.clusters.client_bundle import client_bundle
+from clusters.queries.clusters.credential_examples import application_examples
 from clusters.queries.clusters.detail import cluster_page
 from clusters.queries.message_times import marking_times
 from clusters.queries.tls.client_certificates import bundle_name
@@ -73,7 +73,7 @@ def add(request: HttpRequest, name: str) -> HttpResponse:
 @managed_only
 def show(request: HttpRequest, name: str) -> HttpResponse:
     shown, user = load_state(request, name), request.GET.get("name", "")
-    application = find_application(user, shown.state, cluster_clients(name))
+    application = existing_application(name, user, shown.state)
     if application is None:
         return redirect("cluster_auth", name=name)
     context = _examples_context(name, application, is_enforced=shown.state.enabled)
@@ -108,7 +108,6 @@ def _examples_context(
         "name": name,
         "application": application,
         "is_enforced": is_enforced,
-        "has_tls": issues_certificates(name),
         "after_enabling": "" if is_enforced else describe_enabling(name),
         "examples": application_examples(page, application, is_enforced=is_enforced),
     }
@@ -119,7 +118,8 @@ def _bundle(name: str, added: AddedApplication) -> dict[str, str] | None:
     if added.certificate is None:
         return None
     with marking_times(is_page=False):
-        content = base64.b64encode(zip_files(application_files(name, added))).decode()
+        files = client_bundle(name, added.certificate)
+    content = base64.b64encode(zip_files(files)).decode()
     return {
         "filename": f"{bundle_name(name, added.application.name)}.zip",
         "url": f"data:application/zip;base64,{content}",

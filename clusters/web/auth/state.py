@@ -15,7 +15,6 @@ from clusters.queries.authentication import (
     AuthView,
     auth_events,
     auth_view,
-    cluster_clients,
     last_known_auth,
 )
 from clusters.queries.texts import translate
@@ -60,14 +59,12 @@ def load_state(request: HttpRequest, name: str) -> ShownState:
 @handle_panel_errors
 @managed_only
 def show(request: HttpRequest, name: str) -> HttpResponse:
-    shown, clients = load_state(request, name), cluster_clients(name)
+    shown = load_state(request, name)
     context = {
         "name": name,
         "shown": shown,
         "applications": {
-            user
-            for user in shown.state.users
-            if find_application(user, shown.state, clients)
+            user for user in shown.state.users if find_application(user, shown.state)
         },
         "auth_events": auth_events(name, _EVENTS),
     }

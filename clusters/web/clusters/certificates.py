@@ -24,7 +24,7 @@ from clusters.core.tls.client_certificates import DEFAULT_DAYS, MAX_DAYS
 from clusters.core.tls.client_files import CA_FILE
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_bundle import client_bundle
-from clusters.queries.clusters.connection_examples import connection_examples
+from clusters.queries.clusters.credential_examples import certificate_examples
 from clusters.queries.clusters.detail import cluster_page
 from clusters.queries.health.superseded import find_revocation_warning
 from clusters.queries.message_times import marking_times
@@ -151,8 +151,7 @@ def _issued(request: HttpRequest, name: str) -> dict[str, Any]:
     if not (serial := request.GET.get("issued")):
         return {}
     row = certificate_row(name, serial)
-    found = connection_examples(cluster_page(name))
-    examples = found.for_certificate(for_gateway=row.for_gateway)
+    examples = certificate_examples(cluster_page(name), row)
     return {"name": name, "issued": row, "examples": examples}
 
 

@@ -56,8 +56,8 @@ def test_the_page_shows_the_password_once_and_offers_to_enable(cluster, operator
     assert done.redirect_url in operator.get(f"{BASE}auth/").html
 
 
-def test_the_page_holds_the_zip_of_a_certificate(form, operator):
-    form(tls=True)
+def test_the_page_holds_the_zip_of_a_certificate(create, finish, operator):
+    finish(create(tls=True))
 
     page = operator.post(ADD, name="app", prefix="/<b>/")
 
@@ -99,8 +99,8 @@ def test_the_form_for_a_user_offers_the_roles_and_warns(cluster, operator):
     assert operator.post(path, fields, accept=boxes(page)).status == 302
 
 
-def test_the_form_for_a_certificate_warns(form, operator):
-    form(tls=True)
+def test_the_form_for_a_certificate_warns(create, finish, operator):
+    finish(create(tls=True))
     enable()
     path = f"{BASE}certificates/new/"
 
@@ -109,12 +109,12 @@ def test_the_form_for_a_certificate_warns(form, operator):
     assert (page.status, boxes(page)) == (422, ["certificate_without_access"])
     assert page.root.one("div", role="alert").one("a")["href"].startswith(ADD)
     assert not ClientCertificate.objects.exists()
-    operator.post(path, name="job", accept=boxes(page))
+    operator.client.post(path, {"name": "job", "accept": boxes(page)})
     assert ClientCertificate.objects.get().name == "job"
 
 
-def test_rest_returns_the_secrets_and_examples(form, api):  # noqa: F811
-    form(tls=True)
+def test_rest_returns_the_secrets_and_examples(create, finish, api):  # noqa: F811
+    finish(create(tls=True))
     body = {"name": "patroni", "prefix": "/service/", "login": "password"}
 
     response = api.post("/clusters/a/applications/", body)
@@ -147,7 +147,7 @@ def test_the_command_writes_private_files_and_prints_no_key(form, command, tmp_p
     done = command("app", "--language=curl")
 
     assert stat.S_IMODE((tmp_path / "a-app/client.key").stat().st_mode) == 0o600
-    assert "would not work" in done.out
+    assert "does not work" in done.out
     assert "put /app/hello world" in done.out
     assert "--force" in command("app", "--accept=application_exists").err
     assert "key" not in command("b", "--json", "--to=b").json()["certificate"]

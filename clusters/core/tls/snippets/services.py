@@ -28,6 +28,13 @@ def patroni_snippet(target: Target) -> Snippet:
     )
 
 
+def patroni_namespace(prefix: str) -> str:
+    """Return the setting that keeps Patroni's keys under a prefix, if one can."""
+    # Patroni begins its keys with a slash, and joins repeated ones.
+    is_path = prefix.startswith("/") and "//" not in prefix
+    return f"namespace: {string_literal(prefix)}" if is_path else ""
+
+
 def kubernetes_snippet(target: Target) -> Snippet | None:
     if target.needs_password:
         return None
