@@ -17,6 +17,7 @@ from clusters.admin.links import operation_url
 from clusters.core.errors import ConflictError, PanelError
 from clusters.models import Cluster, Operation
 from clusters.models.operation import Via
+from clusters.queries.members.client_notes import logged_client_notes
 from clusters.queries.texts import translate
 
 _Row = TypeVar("_Row", bound=Model)
@@ -81,7 +82,8 @@ def format_started(operation: Operation) -> SafeString:
         "cluster": operation.cluster_name,
         "kind": operation.kind_label,
     }
-    return _with_operation_link(message, operation.pk)
+    lines = (message, *logged_client_notes(operation))
+    return _with_operation_link(" ".join(lines), operation.pk)
 
 
 def apply_to_each(

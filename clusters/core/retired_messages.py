@@ -3,6 +3,10 @@
 from clusters.core.text import say
 
 RETIRED = (
+    say("Give all clients new certificates, then finish the rotation."),
+    say("Give those clients the current ca.crt, then finish the rotation."),
+    say("Members trust both CAs. Give the clients new certificates, then finish."),
+    say("Members use the new CAs. Issue new certificates for all clients."),
     say(
         "Compare the members' hashes to find the corrupt one. Save a snapshot of a "
         "healthy member first, then replace the corrupt one. The alarm stays active "

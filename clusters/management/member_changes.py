@@ -36,7 +36,6 @@ from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries import MemberChange, Replacement
 from clusters.queries.advisory import report_advisory
-from clusters.queries.members.changes import TLS_KINDS
 from clusters.queries.texts import translate
 
 
@@ -104,6 +103,8 @@ class ActionCommand(ProvisioningCommand):
             self.print_line(plan.risk)
         confirm = getattr(args, "confirm", "")
         typed = "" if confirm else self._typed(args, plan)
+        if not args.json and all(problem.can_accept for problem in plan.problems):
+            self.report_client_notes(args, plan.client_notes)  # before any question
         operation = with_accepted_warnings(
             self,
             args,
@@ -128,6 +129,7 @@ class ActionCommand(ProvisioningCommand):
             return ""
         for line in change_lines(plan):
             self.print_line(line)
+        self.client_notes = plan.client_notes
         return self.ask(_("Type %s to confirm: ") % name)
 
 
@@ -209,12 +211,9 @@ def show_change(
 
 def change_json(preview: MemberChange | Replacement) -> dict[str, Any]:
     """Serialize the preview without its internal fields."""
-    internal = {"newcomers", "request", "places", "fingerprint"}
-    if isinstance(preview, MemberChange) and preview.kind in TLS_KINDS:
-        internal |= {"moves"}
-    elif isinstance(preview, MemberChange):
-        is_move = preview.kind == OperationKind.MOVE
-        internal |= {"client_notes", *(() if is_move else ("moves", "endpoints"))}
+    internal = {"newcomers", "request", "places", "fingerprint", "impact"}
+    if isinstance(preview, MemberChange) and preview.kind != OperationKind.MOVE:
+        internal.add("moves")
     problems = [
         {"code": p.code, "message": translate(p.text), "can_accept": p.can_accept}
         for p in preview.problems
@@ -247,9 +246,9 @@ def change_lines(
     yield from (f"{each.name}: {each.old} -> {each.new}" for each in preview.settings)
     if isinstance(preview, MemberChange):
         yield from move_lines(preview)
-        yield from preview.client_notes
     elif preview.risk:
         yield preview.risk
+    yield from preview.client_notes
     for problem in preview.problems if with_problems else ():
         option = problem.field.removeprefix("options.")
         place = f"{option}: " if option in OPTIONS else ""
@@ -259,13 +258,8 @@ def change_lines(
 
 
 def move_lines(preview: MemberChange) -> Iterator[str]:
-    """Yield the members that move, and the endpoints that clients lose and gain."""
     for move in preview.moves:
         yield f"{move.member} ({move.source}) -> {move.successor} ({move.host})"
-    if preview.endpoints.lost:
-        yield _("Clients lose: %s") % ", ".join(preview.endpoints.lost)
-    if preview.endpoints.gained:
-        yield _("Clients gain: %s") % ", ".join(preview.endpoints.gained)
 
 
 def _tolerance_row(when: str, state: QuorumState) -> tuple[str, ...]:

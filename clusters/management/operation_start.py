@@ -1,7 +1,7 @@
 """Base class for commands that start an operation and can wait for it."""
 
 from argparse import Namespace
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import asdict
 from typing import Any
 
@@ -17,6 +17,7 @@ from clusters.models import Operation
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress
 from clusters.queries.codes import translate_code
+from clusters.queries.members.client_notes import logged_client_notes
 from clusters.queries.panel_status import was_stopped
 
 WAIT_SECONDS = 900
@@ -31,6 +32,8 @@ class OperationStartCommand(PanelCommand):
     expected_states: Collection[str] = (OperationState.SUCCEEDED.value,)
     # Whether the operation is expected to pause rather than end.
     expects_pause = False
+    # What clients must do, as printed so far; `print_json` adds it to the result.
+    client_notes: tuple[str, ...] = ()
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -67,7 +70,20 @@ class OperationStartCommand(PanelCommand):
         template = _("%(kind)s of %(cluster)s: %(state)s.")
         return template % {**params, "state": translate_code(progress.condition)}
 
+    def report_client_notes(self, args: Namespace, notes: Iterable[str]) -> None:
+        """Print what clients must do, except for lines that a preview has shown."""
+        new = tuple(note for note in notes if note not in self.client_notes)
+        self.client_notes += new
+        for note in () if args.json else new:
+            self.print_line(note)
+
+    def print_json(self, data: Any, indent: int | None = 2) -> None:
+        if self.client_notes and isinstance(data, dict):
+            data = {**data, "client_notes": self.client_notes}
+        super().print_json(data, indent)
+
     def report_operation(self, args: Namespace, operation: Operation) -> ExitCode:
+        self.report_client_notes(args, logged_client_notes(operation))
         hosts = ", ".join(queries.operation_hosts(operation))
         if hosts and not args.json and not getattr(args, "host", True):
             self.print_line(_("Host: %s. To choose another one, use --host.") % hosts)

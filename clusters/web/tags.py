@@ -184,6 +184,17 @@ def plan_steps(steps: Iterable[PlannedStep]) -> dict[str, list[PlanRow]]:
 
 
 @register.filter
+def urls_as_code(text: str) -> SafeString:
+    """Mark the endpoints in a sentence as code."""
+    parts = re.split(r"(https?://[\w.-]+:\d+)", text, flags=re.ASCII)
+    marked = (
+        format_html("<code>{}</code>", part) if index % 2 else part
+        for index, part in enumerate(parts)
+    )
+    return format_html_join("", "{}", ((part,) for part in marked))
+
+
+@register.filter
 def breakable(address: str) -> SafeString:
     """Allow line breaks in an address after a slash or a dot in a name.
 

@@ -36,7 +36,7 @@ def test_a_spread_lists_the_endpoints_and_can_wait_for_clients(tab, shop):
     for host in ("m1", "m3", "m4"):
         page.locator("label.choice", has_text=host).click()
     expect(page.locator("#moves")).to_contain_text("etcd5 (m4)")
-    expect(page.locator("#moves")).to_contain_text("http://127.0.0.1:20000")
+    expect(page.locator("#client-notes")).to_contain_text("http://127.0.0.1:20000")
     page.get_by_label("Pause before each endpoint closes").check()
     expect(page.locator("#change-steps")).to_contain_text("Pause for the clients")
 

@@ -48,4 +48,8 @@ def test_lost_endpoints_are_https_urls():
     change = compare_endpoints(before, replace(before, members=before.members[:2]))
 
     published = before.endpoint(before.members[2])
-    assert change.lost == (f"https://{published}", "https://etcd3:2379")
+    names = before.instance(before.members[2]), "etcd3"
+    assert change.lost == (
+        f"https://{published}",
+        *(f"https://{name}:2379" for name in names),
+    )

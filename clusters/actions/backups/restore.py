@@ -32,13 +32,14 @@ from clusters.actions.submission import (
 from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.members.validation import BREAKS_QUORUM
+from clusters.core.operations.kinds import get_variant
 from clusters.core.plan import StepKind
 from clusters.core.plan.restore import PRE_RESTORE_DATA
 from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
-from clusters.queries.backups.dry_runs import snapshot_in_place_problems
+from clusters.queries.backups.dry_runs import restore_impact, snapshot_in_place_problems
 from clusters.queries.backups.external import (
     manual_restore_error,
     refuse_external_recovery,
@@ -53,6 +54,7 @@ from clusters.queries.backups.undo import (
     find_pre_restore_data,
     save_pre_restore_request,
 )
+from clusters.queries.members.client_notes import build_note_lines
 
 
 @action("snapshot.verify", Policy.CHANGE_SNAPSHOT, subjects.snapshot)
@@ -285,9 +287,15 @@ def start_with_params(
     add_details(
         **{name: params[name] for name in params.keys() & {"snapshot", "source"}}
     )
+    details = []
+    # The clients of a cut-over are the source's, and the migration describes them.
+    if get_variant(kind, request) in {"restore", "undo", "recover"}:
+        details = build_note_lines(restore_impact(cluster, kind, {**request, **params}))
     with transaction.atomic():
         running = get_active_operation(cluster.name)
-        operation = start_preempting(actor, kind, cluster, request, running)
+        operation = start_preempting(
+            actor, kind, cluster, request, running, details=details
+        )
         operation.request = {**request, **params}
         operation.save(update_fields=["request"])
     return operation

@@ -34,6 +34,7 @@ from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.members.changes import MemberChange, member_change
+from clusters.queries.members.client_notes import build_note_lines
 from clusters.queries.members.moves import MemberMove
 from clusters.queries.members.replace import preview_replacement
 from clusters.queries.recommendations.next_steps import with_advice
@@ -80,9 +81,10 @@ def _replace(
         actor, with_advice(cluster.name, found.problems), request["accept"]
     )
     running = get_active_operation(cluster.name)
+    details = build_note_lines(found.impact)
     with transaction.atomic():
         operation = start_preempting(
-            actor, OperationKind.REPLACE, cluster, request, running
+            actor, OperationKind.REPLACE, cluster, request, running, details=details
         )
         operation.request = {**request, **found.request}
         operation.save(update_fields=["request"])
@@ -228,7 +230,7 @@ def start_change(
     add_details(member=found.member, joining=[each.name for each in found.newcomers])
     if version := found.request.get("version"):  # the request may name none
         add_details(version=version)
-    details = [_describe_move(move) for move in found.moves]
+    details = [*map(_describe_move, found.moves), *build_note_lines(found.impact)]
     operation = start_preempting(
         actor, OperationKind(found.kind), cluster, request, running, details=details
     )

@@ -10,6 +10,7 @@ from rest_framework.serializers import (
     CharField,
     DictField,
     IntegerField,
+    ListField,
     SerializerMethodField,
 )
 
@@ -49,6 +50,14 @@ class FoundAnswer(Answer):
     message = CharField()
     can_accept = BooleanField(
         help_text="True for a warning: add its code to `accept` to continue."
+    )
+
+
+def client_notes_field(*, required: bool = True) -> ListField:
+    return ListField(
+        child=CharField(),
+        required=required,
+        help_text="What clients must do, and the endpoints that they lose and gain.",
     )
 
 

@@ -6,7 +6,6 @@ from clusters.api.responses.base import Answer, dry_run_errors
 from clusters.api.responses.derived import derived_from, described
 from clusters.api.responses.operations import OperationAnswer
 from clusters.api.responses.plans import MemberChangeAnswer
-from clusters.core.plan.endpoints import EndpointChange
 from clusters.queries.members.moves import MemberMove
 
 
@@ -19,20 +18,10 @@ class MemberMoveAnswer(Answer):
     to_host = CharField(source="host")
 
 
-@derived_from(EndpointChange)
-class EndpointChangeAnswer(Answer):
-    """The effect on clients."""
-
-    lost = described("Client URLs that stop working.")
-    gained = described("New client URLs.")
-    after = described("All client URLs afterwards.")
-
-
 class MoveAnswer(MemberChangeAnswer):
     """The plan for moving members of one cluster."""
 
     moves = MemberMoveAnswer(many=True)
-    endpoints = EndpointChangeAnswer()
 
 
 class JudgedMoveAnswer(MoveAnswer):

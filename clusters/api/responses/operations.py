@@ -2,7 +2,7 @@
 
 from rest_framework.serializers import CharField, ListField
 
-from clusters.api.responses.base import Answer
+from clusters.api.responses.base import Answer, client_notes_field
 from clusters.api.responses.derived import derived_from, described
 from clusters.models.operation import OperationKind
 from clusters.queries.operations.progress import (
@@ -93,3 +93,4 @@ class AcceptedAnswer(Answer):
         child=CharField(),
         help_text="For a create: the hosts, as requested or chosen. Otherwise empty.",
     )
+    client_notes = client_notes_field(required=False)

@@ -2,10 +2,11 @@
 
 from rest_framework.serializers import BooleanField, CharField, IntegerField, ListField
 
-from clusters.api.responses.base import Answer, dry_run_errors
+from clusters.api.responses.base import Answer, client_notes_field, dry_run_errors
 from clusters.api.responses.clusters import MarkAnswer
 from clusters.api.responses.derived import derived_from, described
 from clusters.core.members.fault_tolerance import QuorumState
+from clusters.core.plan.endpoints import EndpointChange
 from clusters.queries.provisioning.checks import CheckLine, CheckView
 from clusters.queries.provisioning.previews import (
     PlannedLoss,
@@ -92,6 +93,15 @@ class LedgerAnswer(Answer):
     after = ReserveAnswer()
 
 
+@derived_from(EndpointChange)
+class EndpointChangeAnswer(Answer):
+    """The effect on clients."""
+
+    lost = described("Client URLs that stop working, wherever the client runs.")
+    gained = described("New client URLs. `client_notes` says where each one works.")
+    after = described("The client URLs that the members then publish on their hosts.")
+
+
 class ReplacementAnswer(Answer):
     """The plan for replacing a member. Nothing was changed."""
 
@@ -113,6 +123,8 @@ class ReplacementAnswer(Answer):
     ledger = LedgerAnswer()
     steps = PlannedStepAnswer(many=True)
     text = CharField(help_text="The steps, one per line.")
+    client_notes = client_notes_field()
+    endpoints = EndpointChangeAnswer()
 
 
 class JudgedReplacementAnswer(ReplacementAnswer):
@@ -152,6 +164,8 @@ class MemberChangeAnswer(Answer):
     way = StretchAnswer(
         many=True, help_text="Versions on the upgrade or downgrade path."
     )
+    client_notes = client_notes_field()
+    endpoints = EndpointChangeAnswer()
 
 
 class JudgedMemberChangeAnswer(MemberChangeAnswer):

@@ -2,7 +2,7 @@
 
 from rest_framework.serializers import BooleanField, CharField, IntegerField, ListField
 
-from clusters.api.responses.base import Answer, dry_run_errors
+from clusters.api.responses.base import Answer, client_notes_field, dry_run_errors
 from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.api.responses.snapshots import SnapshotAnswer
 
@@ -66,3 +66,4 @@ class RecoveryDryRunAnswer(RecoveryAnswer):
 
     steps = PlannedStepAnswer(many=True, help_text="Empty if it would be refused.")
     errors = dry_run_errors()
+    client_notes = client_notes_field()

@@ -2,7 +2,12 @@
 
 from rest_framework.serializers import CharField, DictField, IntegerField, ListField
 
-from clusters.api.responses.base import Answer, FoundAnswer, dry_run_errors
+from clusters.api.responses.base import (
+    Answer,
+    FoundAnswer,
+    client_notes_field,
+    dry_run_errors,
+)
 from clusters.api.responses.derived import derived_from, described
 from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.core.backups.manifest import SnapshotReason
@@ -119,6 +124,7 @@ class RestorePreviewAnswer(Answer):
         "unknown, and for a new cluster.",
     )
     lost = CharField(required=False, help_text="The writes that would be lost.")
+    client_notes = client_notes_field(required=False)
     steps = PlannedStepAnswer(
         many=True, required=False, help_text="Empty if it would be refused."
     )
@@ -137,6 +143,7 @@ class UndoPreviewAnswer(Answer):
     keys_afterwards = described("Null if unknown.")
     snapshot = described("The data to restore. Empty if only old volumes have it.")
     is_redo = described("The restore was undone, and this would reverse that.")
+    client_notes = client_notes_field()
     errors = dry_run_errors()
 
 
@@ -144,6 +151,7 @@ class UndoPreviewAnswer(Answer):
 class RewindPreviewAnswer(Answer):
     """A point-in-time snapshot before it is written."""
 
+    client_notes = client_notes_field(required=False)
     keys_now = described(
         "For a restore into the cluster, its keys or those under `prefix`. Null if "
         "unknown."

@@ -1,9 +1,8 @@
 """Response serializers for the plans that enable TLS or rotate the CAs."""
 
-from rest_framework.serializers import CharField, ListField
+from rest_framework.serializers import CharField
 
 from clusters.api.responses.base import dry_run_errors
-from clusters.api.responses.moves import EndpointChangeAnswer
 from clusters.api.responses.plans import MemberChangeAnswer
 
 
@@ -14,8 +13,6 @@ class TlsChangeAnswer(MemberChangeAnswer):
         help_text="enable_tls, finish_tls, undo_tls, rotate_ca, finish_rotation, "
         "undo_rotation or replace_ca."
     )
-    client_notes = ListField(child=CharField(), help_text="What clients must do.")
-    endpoints = EndpointChangeAnswer()
 
 
 class JudgedTlsChangeAnswer(TlsChangeAnswer):

@@ -19,6 +19,7 @@ from clusters.core.names import is_dns_label
 from clusters.core.text import say
 from clusters.models import Operation
 from clusters.models.external_rules import require_managed
+from clusters.queries.members.client_notes import logged_client_notes
 
 MAX_KEY_LENGTH = 200
 IDEMPOTENCY_KEY = OpenApiParameter(
@@ -44,6 +45,8 @@ def accepted_response(operation: Operation) -> Response:
         "cluster": operation.cluster_name,
         "hosts": queries.operation_hosts(operation),
     }
+    if notes := logged_client_notes(operation):
+        body["client_notes"] = notes
     location = reverse("api:operation", args=[operation.pk])
     return Response(body, status.HTTP_202_ACCEPTED, headers={"Location": location})
 

@@ -29,6 +29,7 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.core.errors import SpecError
+from clusters.queries.backups.dry_runs import restore_notes
 from clusters.queries.backups.past_checks import (
     check_as_new,
     check_keys,
@@ -61,6 +62,7 @@ class PastRestore(ClusterApiView):
         accept = params["accept"]
         if is_dry_run:
             preview = preview_past_snapshot(actor, name, **asdict(moment))
+            notes = {}
             if selection:
                 check_keys(name, moment, selection)
                 preview = count_selected_keys(actor, name, preview, selection)
@@ -72,7 +74,10 @@ class PastRestore(ClusterApiView):
                 )
                 if problems:
                     raise SpecError(problems)
-            return Response(serialize(RewindPreviewAnswer, preview))
+                notes["client_notes"] = restore_notes(
+                    name, raises=params["raise_revision"]
+                )
+            return Response({**serialize(RewindPreviewAnswer, preview), **notes})
         if selection:
             operation = restore_past_keys(actor, name, moment, selection, accept=accept)
         elif params["in_place"]:

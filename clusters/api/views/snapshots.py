@@ -60,7 +60,11 @@ from clusters.api.views.changes import (
 from clusters.api.views.import_export import FileRenderer, JsonOrFile
 from clusters.core.errors import NotFoundError, PanelError, Problem, SpecError
 from clusters.models.cluster_scope import ClusterScope
-from clusters.queries.backups.dry_runs import recovery_steps
+from clusters.queries.backups.dry_runs import (
+    recovery_notes,
+    recovery_steps,
+    restore_notes,
+)
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.restore_preview import preview_restore
 from clusters.queries.backups.restore_window import restore_window
@@ -269,9 +273,9 @@ class Restore(ApiView):
                     actor, snapshot_id, accept=params["accept"]
                 )
                 errors = group_by_field(plan.problems)
-                return Response(
-                    {**serialize(RestorePreviewAnswer, plan), "errors": errors}
-                )
+                notes = restore_notes(plan.name, raises=params["raise_revision"])
+                answer = serialize(RestorePreviewAnswer, plan)
+                return Response({**answer, "client_notes": notes, "errors": errors})
             names = ("confirm", "raise_revision", "accept")
             chosen = {name: params[name] for name in names}
             return accepted_response(
@@ -315,7 +319,11 @@ class UndoRestore(ClusterApiView):
         if is_dry_run:
             accept = body.validated_data.get("accept", ())
             found = preview_undo(actor, name, accept=accept)
-            answer = asdict(found) | {"errors": group_by_field(found.problems)}
+            raises = body.validated_data.get("raise_revision", True)
+            answer = asdict(found) | {
+                "client_notes": restore_notes(name, raises=raises),
+                "errors": group_by_field(found.problems),
+            }
             return Response(serialize(UndoPreviewAnswer, answer))
         return accepted_response(
             actions.undo_restore(actor, name, **body.validated_data)
@@ -349,9 +357,9 @@ class Recover(ClusterApiView):
             )
             errors = group_by_field(found.problems)
             steps = serialize_many(PlannedStepAnswer, recovery_steps(found))
-            return Response(
-                {**serialize(RecoveryAnswer, found), "steps": steps, "errors": errors}
-            )
+            notes = recovery_notes(found, raises=given.get("raise_revision", True))
+            plan = {"steps": steps, "client_notes": notes, "errors": errors}
+            return Response({**serialize(RecoveryAnswer, found), **plan})
         actor = self.get_actor(idempotency_key(request))
         return accepted_response(
             actions.recover_cluster(actor, name, **body.validated_data)

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from clusters.core.auth.state import AuthState
+from clusters.core.auth.state import ROOT, AuthState
 from clusters.core.errors import Problem
 from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsMode
@@ -29,6 +29,17 @@ class Clients:
     def without_access(self, state: AuthState) -> tuple[str, ...]:
         """Return the certificate names that are no user, or one with no permission."""
         return tuple(name for name in self.names if not state.has_access(name))
+
+    def may_use_passwords(self, state: AuthState) -> bool:
+        """Return False if each user has a certificate, and each certificate a user."""
+        without_certificate = state.users.keys() - {ROOT, self.panel_user, *self.names}
+        return bool(
+            self.tls != TlsMode.ON
+            or self.has_supplied_ca
+            or self.gateway_names
+            or without_certificate
+            or self.without_access(state)
+        )
 
 
 def enabling_warnings(clients: Clients, state: AuthState) -> Iterator[Problem]:
@@ -112,6 +123,11 @@ def disabling_warning(clients: Clients) -> Problem:
         text = say(
             "Anyone with a client certificate can then read and write every key."
         )
+    then = say(
+        "Remove the passwords from clients: some fail with “authentication is not "
+        "enabled” when they log in."
+    )
+    text = say("{first} {then}", first=text, then=then)
     return warning("disables_authentication", text)
 
 

@@ -5,7 +5,6 @@ from collections.abc import Iterator, Mapping
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Finding, build_warning
 from clusters.core.command_lookup import to_current_words
-from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.spec import BootstrapMode, ClusterSpec
 from clusters.core.text import Text, say
 from clusters.core.tls.stages import (
@@ -13,9 +12,8 @@ from clusters.core.tls.stages import (
     available_stages,
     incoming_generation,
     member_states,
-    with_cluster_state,
 )
-from clusters.core.tls_state import INITIAL_TLS, NO_TLS, TlsMode
+from clusters.core.tls_state import TlsMode
 
 _MIXED = build_warning(
     code="tls_unfinished",
@@ -27,7 +25,7 @@ _ROTATING = build_warning(
     code="rotation_unfinished",
     label=say("CA rotation unfinished"),
     what=say("Members trust both the old and the new CAs."),
-    do=say("Give all clients new certificates, then finish the rotation."),
+    do=say("Restart each client with a new certificate, then finish the rotation."),
 )
 _INTERRUPTED = build_warning(
     code="tls_change_interrupted",
@@ -42,7 +40,7 @@ _HALF_FINISHED = build_warning(
         "Members already present certificates of the new CA. Clients that have only "
         "the old ca.crt cannot connect."
     ),
-    do=say("Give those clients the current ca.crt, then finish the rotation."),
+    do=say("Restart those clients with the current ca.crt, then finish the rotation."),
 )
 _COMMANDS = {
     Stage.ENABLE_TLS: ("enable_tls",),
@@ -73,32 +71,34 @@ _NOTES: Mapping[Stage, tuple[Text, ...]] = {
     Stage.ROTATE_CA: (
         say("Nothing beforehand: existing certificates keep working."),
         say(
-            "Afterwards, issue a new certificate for each client and install it with "
-            "the new ca.crt, which has both CAs. Then finish."
+            "Afterwards, give each client a new certificate and the new ca.crt, which "
+            "has both CAs, and restart it: clients read these files only at their "
+            "start. Then finish."
         ),
     ),
     Stage.FINISH_ROTATION: (
         say(
-            "Every client must already have a certificate and a ca.crt that were "
-            "issued after the first stage."
+            "Restart each client first, with a certificate and a ca.crt that were "
+            "issued after the first stage. One that only had its files replaced is "
+            "cut off."
         ),
         say("The old CAs and their keys are deleted."),
     ),
     Stage.UNDO_ROTATION: (
-        say("Every client must use a certificate of the old CA again."),
+        say("Restart each client that has a new certificate with its old one first."),
         say("The new CAs and their keys are deleted."),
     ),
     Stage.REPLACE_CA: (
         say(
-            "All clients are disconnected. Each needs a certificate and a ca.crt of "
-            "the new CA, which you issue afterwards."
+            "All clients are disconnected. Afterwards, give each a certificate and a "
+            "ca.crt of the new CA, and restart it."
         ),
         say("The old CAs and their keys are deleted."),
     ),
 }
 
 
-def client_notes(
+def stage_notes(
     spec: ClusterSpec, stage: Stage, *, has_authentication: bool
 ) -> Iterator[Text]:
     yield from _NOTES[stage]
@@ -115,20 +115,6 @@ def client_notes(
             "have certificates, and to the _etcd-server records after finishing.",
             domain=spec.ticket.domain,
         )
-
-
-def endpoint_change(spec: ClusterSpec, stage: Stage) -> EndpointChange:
-    """Return the client URLs that the stage opens or closes."""
-    http, https = (
-        tuple(one.published_client(member).url for member in one.peers)
-        for one in (with_cluster_state(spec, tls) for tls in (NO_TLS, INITIAL_TLS))
-    )
-    changes = {
-        Stage.ENABLE_TLS: EndpointChange(gained=https, after=(*http, *https)),
-        Stage.FINISH_TLS: EndpointChange(lost=http, after=https),
-        Stage.UNDO_TLS: EndpointChange(lost=https, after=http),
-    }
-    return changes.get(stage, EndpointChange())
 
 
 def describe_unfinished(spec: ClusterSpec) -> Finding | None:

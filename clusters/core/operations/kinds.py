@@ -487,7 +487,10 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "rotate_ca": _tls_stage(
         lambda name: say("Rotate the CAs of {name}", name=name),
-        say("Members trust both CAs. Give the clients new certificates, then finish."),
+        say(
+            "Members trust both CAs. Restart each client with a new certificate and "
+            "ca.crt, then finish."
+        ),
     ),
     "finish_rotation": _tls_stage(
         lambda name: say("Finish rotating the CAs of {name}", name=name),
@@ -504,7 +507,10 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Replace the CAs of {name}", name=name),
         watch_label=say("Watch the members restart"),
-        success=say("Members use the new CAs. Issue new certificates for all clients."),
+        success=say(
+            "Members use the new CAs. Restart each client with a new certificate and "
+            "ca.crt."
+        ),
         has_data=True,
         can_cancel_once_begun=False,
     ),

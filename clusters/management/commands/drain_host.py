@@ -88,8 +88,9 @@ class Command(ProvisioningCommand):
         for note in drain.plan.notes:
             self.print_line(note)
         for change in drain.plan.changes:
-            for line in move_lines(change):
+            for line in (*move_lines(change), *change.client_notes):
                 self.print_line(f"{change.cluster}: {line}")
+            self.client_notes += change.client_notes
         deadline = time.monotonic() + args.timeout
         codes = []
         for operation in drain.operations:

@@ -18,7 +18,7 @@ from clusters.management.restore_command import RestoreCommand
 from clusters.management.tables import format_table
 from clusters.queries import OperationProgress, RecoveryView
 from clusters.queries.advisory import report_advisory
-from clusters.queries.backups.dry_runs import recovery_steps
+from clusters.queries.backups.dry_runs import recovery_notes, recovery_steps
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.recovery_preview import SurvivorView
 from clusters.queries.lookup import find_optional_snapshot
@@ -72,10 +72,12 @@ class Command(RestoreCommand):
             self.lead_with_keys(
                 args, found.keys_now, found.keys_afterwards, found.key_counts
             )
+        notes = recovery_notes(found, raises=not args.keep_revision)
         if args.dry_run:
-            return self._print_dry_run(args, found)
+            return self._print_dry_run(args, found, notes)
         if not args.json:
             self._print_preview(found)
+            self.report_client_notes(args, notes)
         question = _("Type %s to recreate all of its members: ")
         report_advisory(found.problems)  # before the question
         confirm = read_confirmation(self, args, args.name, question)
@@ -96,16 +98,19 @@ class Command(RestoreCommand):
         )
         return self.report_operation(args, operation)
 
-    def _print_dry_run(self, args: Namespace, found: RecoveryView) -> ExitCode:
+    def _print_dry_run(
+        self, args: Namespace, found: RecoveryView, notes: tuple[str, ...]
+    ) -> ExitCode:
         steps = recovery_steps(found)
         if args.json:
-            self.print_json(_as_json(found) | {"steps": list(map(asdict, steps))})
+            plan = {"steps": list(map(asdict, steps)), "client_notes": notes}
+            self.print_json(_as_json(found) | plan)
         else:
             headings = (_("MEMBER"), _("HOST"), _("DATA"), _("ENDPOINT"))
             for line in format_table([headings, *map(_member_row, found.members)]):
                 self.print_line(line)
             self._print_preview(found)
-            for line in plan_lines(steps, found.problems):
+            for line in (*notes, *plan_lines(steps, found.problems)):
                 self.print_line(line)
         return dry_run_exit_code(found.problems)
 

@@ -44,6 +44,7 @@ from clusters.management.restore_command import RestoreCommand
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.models import Operation
 from clusters.queries import OperationProgress
+from clusters.queries.backups.dry_runs import restore_notes
 from clusters.queries.backups.external import manual_restore_error
 from clusters.queries.backups.past_checks import check_as_new
 from clusters.queries.backups.restore_preview import RestorePreview, preview_restore
@@ -135,6 +136,7 @@ class Command(RestoreCommand):
             raise manual_restore_error(row.cluster, row.id)
         name = snapshot_cluster(get_snapshot(found)).name
         self.lead_with_keys(args, count_keys_now(self.actor, name), row.keys)
+        self._report_clients(args, name)
         if args.confirm is None and self.terminal.is_interactive():
             preview_restore_in_place(self.actor, found)  # warn before the question
         confirm = read_confirmation(self, args, row.cluster, question)
@@ -163,6 +165,7 @@ class Command(RestoreCommand):
                     self.actor, name, moment, past, args.accept
                 )
                 self.lead_with_keys(args, past.keys_now, past.keys_afterwards)
+            self._report_clients(args, name)
         else:
             self._lead_with_new_keys(args, past.keys_afterwards)
         print_notes(self, args, past)
@@ -243,6 +246,7 @@ class Command(RestoreCommand):
         with self.warnings_held_back():
             preview = preview_restore_in_place(self.actor, found, accept=args.accept)
             self.lead_with_keys(args, preview.keys_now, preview.keys_afterwards)
+        self._report_clients(args, preview.name)
         if args.json:
             problems = problems_json(preview.problems)
             self.print_json(asdict(preview) | {"problems": problems})
@@ -252,6 +256,10 @@ class Command(RestoreCommand):
             for line in (preview.lost, *plan_lines(preview.steps, preview.problems)):
                 self.print_line(line)
         return dry_run_exit_code(preview.problems)
+
+    def _report_clients(self, args: Namespace, name: str) -> None:
+        notes = restore_notes(name, raises=not args.keep_revision)
+        self.report_client_notes(args, notes)
 
     def _describe(self, args: Namespace, preview: RestorePreview) -> None:
         if args.json:

@@ -17,6 +17,7 @@ from clusters.management.restore_arguments import add_keep_revision
 from clusters.management.restore_command import RestoreCommand
 from clusters.queries import OperationProgress
 from clusters.queries.advisory import report_advisory
+from clusters.queries.backups.dry_runs import restore_notes
 from clusters.queries.backups.undo import UndoPreview
 
 
@@ -97,6 +98,8 @@ class Command(RestoreCommand):
                         "current data is saved as a snapshot first."
                     )
                 )
+            notes = restore_notes(args.name, raises=not args.keep_revision)
+            self.report_client_notes(args, notes)
 
     def print_success(self, progress: OperationProgress) -> None:
         undone = _("%s serves the pre-restore data again.")

@@ -8,8 +8,15 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import Problem
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.members.client_impact import (
+    ClientFacts,
+    ClientImpact,
+    find_client_impact,
+)
 from clusters.core.operations.kinds import OPERATIONS
+from clusters.core.plan import Plan
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Snapshot
@@ -24,6 +31,8 @@ from clusters.queries.backups.restore_validation import (
 from clusters.queries.backups.stored_data import snapshot_warnings
 from clusters.queries.backups.undo import save_pre_restore_request
 from clusters.queries.cluster_rows import find_cluster, observed_facts
+from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.members.client_notes import translate_notes
 from clusters.queries.members.replace import assumed_state
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
 from clusters.queries.texts import translate
@@ -97,9 +106,39 @@ def recovery_steps(found: RecoveryView) -> tuple[PlannedStep, ...]:
     return _plan(find_cluster(found.cluster), OperationKind.RECOVER, found.request)
 
 
+def recovery_notes(found: RecoveryView, *, raises: bool = True) -> tuple[str, ...]:
+    """Return what clients must do after a recovery; nothing if it would be refused."""
+    if not all(problem.can_accept for problem in found.problems):
+        return ()
+    request = {**found.request, "raise_revision": raises}
+    cluster = find_cluster(found.cluster)
+    return translate_notes(restore_impact(cluster, OperationKind.RECOVER, request))
+
+
+def restore_notes(name: str, *, raises: bool = True) -> tuple[str, ...]:
+    """Return what clients must do after a restore in place or an undo, of any data."""
+    request = {"raise_revision": raises}
+    impact = restore_impact(find_cluster(name), OperationKind.RESTORE, request)
+    return translate_notes(impact)
+
+
+def restore_impact(
+    cluster: Cluster, kind: OperationKind, request: Mapping[str, Any]
+) -> ClientImpact:
+    facts = ClientFacts(machines=host_candidates())
+    target, plan = _build_plan(cluster, kind, request)
+    return find_client_impact(kind, cluster.to_spec(), target, plan, facts)
+
+
 def _plan(
     cluster: Cluster, kind: OperationKind, request: Mapping[str, Any]
 ) -> tuple[PlannedStep, ...]:
+    return tuple(map(planned_step, _build_plan(cluster, kind, request)[1]))
+
+
+def _build_plan(
+    cluster: Cluster, kind: OperationKind, request: Mapping[str, Any]
+) -> tuple[ClusterSpec, Plan]:
     """Plan as if every member that stays on its host were running.
 
     The worker plans again after it has inspected the hosts.
@@ -108,7 +147,7 @@ def _plan(
     target = rules.target(spec, {**save_pre_restore_request(cluster), **request})
     new_hosts = set(target.hosts) - set(spec.hosts)
     observed = assumed_state(target, spec.members, new_hosts=new_hosts)
-    return tuple(map(planned_step, rules.planner(target, observed)))
+    return target, rules.planner(target, observed)
 
 
 def discarded_writes_warning(cluster: Cluster, revision: int) -> Problem:

@@ -16,6 +16,7 @@ from clusters.core.health.lost_data import DATA_REMOVED, is_lost
 from clusters.core.health.status import MemberStatus
 from clusters.core.hosts.container_settings import SETTINGS, with_settings
 from clusters.core.members.allocation import allocate_members
+from clusters.core.members.client_impact import ClientImpact, find_client_impact
 from clusters.core.members.eligibility import get_eligible_hosts
 from clusters.core.members.fault_tolerance import (
     FaultTolerance,
@@ -54,6 +55,7 @@ from clusters.queries.cluster_rows import (
 )
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.change_requests import ChangeContext, ChangeRequest
+from clusters.queries.members.client_notes import impact_fields, load_client_facts
 from clusters.queries.members.confirmation import (
     SettingChange,
     plan_fingerprint,
@@ -66,7 +68,7 @@ from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.members.moves import MemberMove, build_move_request, move_fields
 from clusters.queries.members.replace import assumed_state, hosts_without_release
 from clusters.queries.members.space import build_space_request, with_recommended_options
-from clusters.queries.members.tls_changes import build_stage_request, stage_fields
+from clusters.queries.members.tls_changes import build_stage_request
 from clusters.queries.members.upgrades import ReleaseStepView, release_path
 from clusters.queries.members.validation import (
     VALIDATORS,
@@ -112,8 +114,7 @@ class MemberChange:
     members; `newcomers` are not in the definition yet. `runs` is the current release
     and `marks` its advisories; `version` is the target release, and `way` the path to
     it and on to the newest. `fingerprint` identifies the plan that a user confirms.
-    Only a move has `moves`, and only a TLS change `client_notes`; both have
-    `endpoints`.
+    Only a move has `moves`. `client_notes` and `endpoints` show its `impact`.
     """
 
     cluster: str
@@ -141,6 +142,7 @@ class MemberChange:
     moves: tuple[MemberMove, ...] = ()
     endpoints: EndpointChange = field(default_factory=EndpointChange)
     client_notes: tuple[str, ...] = ()
+    impact: ClientImpact = field(default_factory=ClientImpact)
 
     @property
     def word(self) -> str:
@@ -176,6 +178,7 @@ def member_change(
     facts = observed_facts(cluster)
     db_size = facts.get("db_size") or 0
     notes = {note["code"] for note in facts.get("notes", ())}
+    clients = load_client_facts(cluster, candidates)
     context = ChangeContext(
         spec=spec,
         change_request=change_request,
@@ -235,11 +238,12 @@ def member_change(
         fingerprint=plan_fingerprint(cluster, tolerance, result),
         **(_release_fields(context) if change_request.kind in _RELEASE_KINDS else {}),
     )
+    if steps:
+        impact = find_client_impact(change.kind, spec, target, steps, clients)
+        change = replace(change, **impact_fields(impact))
     if change_request.kind == OperationKind.MOVE:
         fields = move_fields(context, is_planned=is_planned)
         return replace(change, leaving=named, **fields)
-    if change_request.kind in TLS_KINDS and is_planned:
-        return replace(change, **stage_fields(context))
     return change
 
 

@@ -12,7 +12,6 @@ from clusters.core.members.moves import (
     build_move,
     get_target_hosts,
 )
-from clusters.core.plan.endpoints import compare_endpoints
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.models import Operation
@@ -102,8 +101,7 @@ def move_fields(context: ChangeContext, *, is_planned: bool) -> dict[str, Any]:
         )
         for old, new in move.moves
     )
-    endpoints = compare_endpoints(context.spec, result)
-    return {**fields, "moves": moves, "endpoints": endpoints}
+    return {**fields, "moves": moves}
 
 
 def _move_request(context: ChangeContext) -> MoveRequest:

@@ -11,6 +11,7 @@ from clusters.core.health.addresses import ADDRESS_CHANGED, find_new_address
 from clusters.core.health.host_verdict import undecided_host_problem
 from clusters.core.health.lost_data import is_lost
 from clusters.core.hosts.failure_domains import find_new_fatal_loss
+from clusters.core.members.client_impact import ClientImpact, find_client_impact
 from clusters.core.members.eligibility import get_eligible_hosts
 from clusters.core.members.fault_tolerance import (
     FaultTolerance,
@@ -33,6 +34,7 @@ from clusters.core.observed import (
 )
 from clusters.core.plan import format_plan
 from clusters.core.plan.definition import with_member
+from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.plan.recover import get_changed_locations
 from clusters.core.plan.replace import plan_replace, with_replacement
 from clusters.core.request import HostCandidate
@@ -42,6 +44,7 @@ from clusters.models import Cluster, Member, Observation
 from clusters.models.external_rules import require_managed
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.hosts.cluster_hosts import ClusterHosts
+from clusters.queries.members.client_notes import impact_fields, load_client_facts
 from clusters.queries.members.confirmation import SettingChange, plan_fingerprint
 from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
@@ -58,6 +61,7 @@ class Replacement:
     `host` and serves at `endpoint`; the old one has `old_host` and `old_endpoint`.
     `places` are the hosts to choose from, and `default_host` applies without a choice.
     `risk` warns if the cluster will no longer survive the loss of any host or zone.
+    `client_notes` and `endpoints` show the `impact` on clients.
     """
 
     cluster: str
@@ -78,6 +82,9 @@ class Replacement:
     default_host: str = ""
     risk: str = ""
     request: Mapping[str, Any] = field(default_factory=dict)
+    endpoints: EndpointChange = field(default_factory=EndpointChange)
+    client_notes: tuple[str, ...] = ()
+    impact: ClientImpact = field(default_factory=ClientImpact)
 
     @property
     def settings(self) -> tuple[SettingChange, ...]:
@@ -164,6 +171,9 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
     host_problems += tuple(added_name_problems(spec, with_member(spec, new), "host"))
     if new.host in hosts.undecided:
         host_problems += (undecided_host_problem("host", [new.host]),)
+    clients = load_client_facts(row.cluster, candidates)
+    impact = find_client_impact("replace", spec, target, steps, clients)
+    is_refused = any(not each.can_accept for each in (*host_problems, *problems))
     return Replacement(
         cluster=name,
         member=member,
@@ -183,6 +193,7 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
         default_host=proposed_host or old.host,
         risk=_describe_risk(spec, new, candidates),
         request=request,
+        **({} if is_refused else impact_fields(impact)),
     )
 
 

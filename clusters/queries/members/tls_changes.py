@@ -7,7 +7,6 @@ from django.utils import timezone
 
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.topology import quorum
-from clusters.core.members.tls_notes import client_notes, endpoint_change
 from clusters.core.members.validation import (
     BREAKS_QUORUM,
     NO_QUORUM,
@@ -33,7 +32,6 @@ from clusters.queries.provisioning.supplied_ca import (
     supplied_ca_warnings,
     validate_supplied_ca,
 )
-from clusters.queries.texts import translate
 
 if TYPE_CHECKING:
     from clusters.pki.certificates import KeyPair
@@ -66,16 +64,6 @@ def build_stage_request(
     request = {"members": members, "tls_then": [s.as_json() for s in _rounds(context)]}
     digest = context.change_request.ca_digest
     return (), request | ({"supplied_ca": digest} if digest else {})
-
-
-def stage_fields(context: ChangeContext) -> dict[str, Any]:
-    """Return the preview's fields that tell what clients must do."""
-    spec, stage = context.spec, Stage(context.change_request.kind)
-    notes = client_notes(spec, stage, has_authentication=context.has_authentication)
-    return {
-        "client_notes": tuple(map(translate, notes)),
-        "endpoints": endpoint_change(spec, stage),
-    }
 
 
 def supplied_ca(spec: ClusterSpec, request: ChangeRequest) -> "KeyPair | None":

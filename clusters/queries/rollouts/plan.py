@@ -4,7 +4,7 @@ Each is validated by its own dry run, with the release and the options that the 
 ones leave, and again when it starts.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -21,6 +21,7 @@ from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import Version
 from clusters.core.hosts.container_settings import SETTINGS, with_settings
 from clusters.core.hosts.spread import spread_members
+from clusters.core.members.client_impact import ClientImpact, removed_name_notes
 from clusters.core.members.eligibility import new_host_problems
 from clusters.core.provisioning.validation import version_problems
 from clusters.core.provisioning.versions import resolve_version
@@ -40,7 +41,7 @@ from clusters.core.rollouts.fields import THRESHOLDS, WINDOW
 from clusters.core.rollouts.file import Definition
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
-from clusters.core.tls.extra_names import server_name_problems
+from clusters.core.tls.extra_names import normalize_server_names, server_name_problems
 from clusters.models.operation import OperationKind
 from clusters.queries.backups.schedules import (
     LESS_PROTECTION,
@@ -179,7 +180,7 @@ class _Planner:
 
     def __init__(self, plan: ClusterPlan, stored: Stored, wanted: Definition) -> None:
         self._plan, self._stored, self._wanted = plan, stored, wanted
-        self._spec = stored.spec
+        self._spec, self._has_new_endpoints = stored.spec, False
         if "options" in wanted:
             has_tls = wanted.get("tls", stored.spec.tls.has_certificates)
             options = without_fixed(wanted["options"], has_tls=has_tls)
@@ -315,6 +316,8 @@ class _Planner:
             names = self._plan.differences["server_names"][1]
             self._plan.changes.append(ServerNames(names))
             self._plan.problems += server_name_problems(names)
+            renamed = replace(self._spec, server_names=normalize_server_names(names))
+            self._add_notes(removed_name_notes(self._spec, renamed))
             if not has_tls:
                 text = say("{name} has no TLS. Enable it first.", name=self._plan.name)
                 self._refuse("server_names", "tls_not_enabled", text)
@@ -324,11 +327,28 @@ class _Planner:
         found = member_change(self._plan.name, change.to_request(), spec=self._spec)
         self._plan.changes.append(change)
         self._plan.problems += [p for p in found.problems if p.code not in unless]
-        self._plan.notes += found.client_notes
+        self._add_impact(found.impact)
         if found.leaving:
             text = say("These members leave: {names}.", names=", ".join(found.leaving))
             self._plan.notes.append(translate(text))
         return any(each.code in unless for each in found.problems)
+
+    def _add_impact(self, impact: ClientImpact) -> None:
+        """Later changes are previewed with today's members, so they list no URLs."""
+        lines = impact.endpoint_lines
+        if lines and self._has_new_endpoints:
+            lines = (
+                say(
+                    "The endpoints then change again. Read them later ({command}).",
+                    command=f"etcdpanel cluster show {self._plan.name}",
+                ),
+            )
+        self._has_new_endpoints |= bool(lines)
+        self._add_notes((*impact.instructions, *lines))
+
+    def _add_notes(self, notes: Iterable[Text]) -> None:
+        new = map(translate, notes)
+        self._plan.notes[:] = dict.fromkeys((*self._plan.notes, *new))
 
     def _select(self, group: str) -> dict[str, Any]:
         """Return the wanted values of a nested field that differ."""

@@ -9,6 +9,7 @@ from django.views.decorators.http import require_http_methods
 from clusters import actions, queries
 from clusters.actions.backups.restore import preview_listed_recovery
 from clusters.core.errors import ConflictError, SpecError
+from clusters.queries.backups.dry_runs import recovery_notes
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.rewind import list_histories
 from clusters.queries.texts import translate
@@ -79,6 +80,7 @@ def _render_form(
     context = extra | {
         "name": found.cluster,
         "recovery": found,
+        "client_notes": recovery_notes(found),
         **({} if errors and not hosts else {"key_counts": translate(found.key_counts)}),
         "histories": list_histories(queries.cluster_uuid(found.cluster))
         if errors

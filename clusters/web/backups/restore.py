@@ -19,6 +19,7 @@ from clusters.core.backups.key_counts import (
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.models import Cluster, ClusterMigration
 from clusters.models.external_rules import require_managed
+from clusters.queries.backups.dry_runs import restore_notes
 from clusters.queries.backups.replacement import TOOK_PORTS
 from clusters.queries.backups.restore_validation import (
     snapshot_cluster,
@@ -112,6 +113,7 @@ def undo(request: HttpRequest, name: str) -> HttpResponse:
     took_ports = any(problem.code == TOOK_PORTS for problem in preview.problems)
     context |= {
         "name": name,
+        "client_notes": restore_notes(name),
         "earlier": queries.pre_restore_view(name),
         "can_go_back": took_ports and migrations.exists(),
         **counts_context(preview.keys_now, preview.keys_afterwards),
@@ -154,6 +156,7 @@ def _render_form(
         "chooser": chooser,
         "new": restore_as_new.form_context(request, snapshot, error, cautions),
         "in_place": in_place and choices_context(request, in_place.problems),
+        "client_notes": restore_notes(in_place.name) if in_place else (),
         "lost": in_place.lost if in_place else "",
         **cautions_context(cautions),
         "accepted": data.getlist("accept"),

@@ -32,7 +32,7 @@ from clusters.core.keyspace.parameters import parse_prefix
 from clusters.core.quantities import parse_integer
 from clusters.models import Cluster, Operation
 from clusters.queries.advisory import collect_advisory
-from clusters.queries.backups.dry_runs import discarded_writes_warning
+from clusters.queries.backups.dry_runs import discarded_writes_warning, restore_notes
 from clusters.queries.backups.past_checks import (
     Moment,
     as_new_warnings,
@@ -162,6 +162,7 @@ def _preview_context(
         return context | {
             **counts_context(past.keys_now, past.keys_afterwards),
             "in_place": choices_context(request, problems),
+            "client_notes": restore_notes(name),
             "lost": translate(discarded_writes_warning(cluster, past.revision).text),
         }
     if row and snapshot and chooser["where"] == "new":

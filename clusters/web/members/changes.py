@@ -208,16 +208,6 @@ def _fill_placeholders(text: Text, plan: ActionPlan) -> str:
     )
 
 
-def _list_lost_endpoints(plan: MemberChange | Replacement) -> list[str]:
-    """Return those of the members that leave; a move lists its own."""
-    if not isinstance(plan, MemberChange) or plan.endpoints.after or not plan.leaving:
-        return []
-    members = queries.cluster_page(plan.cluster).members
-    return [
-        one.endpoint for one in members if one.name in plan.leaving and one.endpoint
-    ]
-
-
 def _description(text: PageText, cluster: str) -> Text:
     if text.external_description and not queries.cluster_row(cluster).is_managed:
         return text.external_description
@@ -253,7 +243,6 @@ def _render_change(
     stated = [p for p in problems if p.code in action.stated_warnings]
     context = {
         "change": plan,
-        "lost_endpoints": _list_lost_endpoints(plan),
         "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),
         "kind": action.kind,
         "title": _fill_placeholders(text.title, plan),

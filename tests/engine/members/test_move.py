@@ -99,6 +99,7 @@ def test_a_spread_keeps_the_ids_and_lists_the_endpoints(machines, world, finish)
     assert set(plan.endpoints.lost) == {
         *(f"http://{endpoint}" for endpoint in page.endpoints),
         *(f"http://{name}:2379" for name in before.keys() - after.keys()),
+        *(f"http://a-{name}:2379" for name in before.keys() - after.keys()),
     }
     assert_settled()
 

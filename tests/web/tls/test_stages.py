@@ -107,7 +107,8 @@ def test_a_dry_run_through_rest_says_what_clients_must_do(admin_client, demo):
         "closes_http",
     )
     assert "must already use https" in plan["client_notes"][0]
-    assert [url[:7] for url in plan["endpoints"]["lost"]] == ["http://"] * 3
+    assert {url[:7] for url in plan["endpoints"]["lost"]} == {"http://"}
+    assert "http://demo-etcd1:2379" in plan["endpoints"]["lost"]
     assert post({"finish": True, "undo": True}).status_code == 400
     assert not Operation.objects.exists()
     assert post({"finish": True, "accept": ["closes_http"]}).status_code == 202
