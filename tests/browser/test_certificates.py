@@ -33,8 +33,8 @@ def test_a_downloaded_certificate_is_listed_and_can_be_revoked(tab):
     expect(page.locator("#client-rows")).to_contain_text("revoked")
     expect(page.locator("#revocation-pending")).to_contain_text("etcd1, etcd2, etcd3")
     page.get_by_role("button", name="Connect").click()
-    page.locator("#snippet-go summary").click()
-    expect(page.locator("#code-go")).to_be_visible()
+    page.locator("#connect").get_by_role("radio", name="Go").check()
+    expect(page.locator("#example-container-go")).to_be_visible()
     assert Axe().run(page).response["violations"] == []
 
 

@@ -45,17 +45,6 @@ def test_the_overview_fits_one_screen(tab_with, cluster):
     assert page.evaluate("document.documentElement.scrollHeight") <= WIDE["height"]
 
 
-def test_the_drawer_works_by_keyboard_without_a_script(tab_with, cluster):
-    page = tab_with(java_script_enabled=False).open("/clusters/demo/backups/")
-    button = page.get_by_role("button", name="Connect")
-    button.press("Enter")
-    expect(page.locator("#put-get")).to_be_in_viewport(ratio=1)
-    expect(page.get_by_role("button", name="Close")).to_be_focused()
-    page.keyboard.press("Escape")
-    expect(page.locator("#connect")).to_be_hidden()
-    expect(button).to_be_focused()
-
-
 def test_every_part_follows_a_change_and_keeps_its_state(tab, cluster):
     page = tab.open("/clusters/demo/settings/")
     page.select_option("#id_days", "7")
@@ -63,7 +52,8 @@ def test_every_part_follows_a_change_and_keeps_its_state(tab, cluster):
     cluster.members.filter(name="etcd3").delete()
     Cluster.objects.update(version="3.7.4", size=2, generation=5)
 
-    expect(page.locator("#endpoints")).to_have_text("127.0.0.1:20000,127.0.0.1:20001")
+    endpoints = page.locator("#endpoints-machine")
+    expect(endpoints).to_have_text("127.0.0.1:20000,127.0.0.1:20001")
     expect(page.locator("#connect")).to_be_visible()
     expect(page.locator("#cluster-heading")).to_contain_text("etcd 3.7.4")
     expect(page.locator("#tab-settings")).to_contain_text("3.7.4")

@@ -17,6 +17,7 @@ from tests.browser.test_end_to_end import (
     LONG_TIMEOUT_MS,
     PanelAddress,
     etcdctl,
+    first_endpoint,
     log_in,
     wait_for_host_checks,
     wait_for_success,
@@ -114,7 +115,7 @@ def assert_all_healthy(page, line):
         "3 of 3 serving", timeout=LONG_TIMEOUT_MS
     )
     open_tab(page, "Members")
-    endpoint = page.locator("#endpoints").text_content().split(",")[0]
+    endpoint = first_endpoint(page)
     listed = etcdctl(line, endpoint)
     shown = page.locator("#members tbody tr[data-key]").all()
     assert {row.locator("td code").first.inner_text() for row in shown} == set(listed)

@@ -102,17 +102,26 @@ def compare_members(page):
     ).to_have_count(3)
     expect(page.locator("#members .tag", has_text="leader")).to_have_count(1)
     members = shown_members(page)
-    endpoint = page.locator("#endpoints").text_content().split(",")[0]
+    endpoint = first_endpoint(page)
     listed = etcdctl(ETCD_MINOR_VERSION, endpoint)
     assert set(members) == set(listed)
     for identity, row in members.items():
         expect(row.locator("th")).to_contain_text(listed[identity])
 
 
+def first_endpoint(page):
+    page.get_by_role("button", name="Connect").click()
+    endpoints = page.locator("#endpoints-machine").text_content()
+    page.get_by_role("button", name="Close").click()
+    return endpoints.split(",")[0]
+
+
 def put_and_get(page, host):
     """Paste the drawer's commands into a shell."""
     page.get_by_role("button", name="Connect").click()
-    commands = page.locator("#inside" if host == "docker" else "#put-get").inner_text()
+    example = "container-docker" if host == "docker" else "machine-etcdctl"
+    expect(page.locator(f"#example-{example}")).to_be_visible()
+    commands = page.locator(f"#example-{example}").inner_text()
     page.get_by_role("button", name="Close").click()
     path = f"{dependencies.etcd_dir(ETCD_MINOR_VERSION)}:{os.environ['PATH']}"
     environment = os.environ | {"DOCKER_HOST": dependencies.engine("old"), "PATH": path}

@@ -129,5 +129,5 @@ def test_patroni_keeps_its_leader(driven, tmp_path, tls, line):
     if tls:
         old = run(driven, examples(named)["curl"], named.folder)
         assert "CommonName of client" in old
-        first_example = read_page(driven, "")["panel-put-get"]
+        first_example = read_page(driven, "connect/")["example-machine-panel"]
         assert run(driven, first_example, tmp_path).endswith("hello\nworld\n")

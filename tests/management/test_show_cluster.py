@@ -25,8 +25,10 @@ def test_output_has_the_health_summary_and_members(manage, running):
     assert done.out.count(", leader") == 1
     assert "http://etcd2:2380" in done.out
     assert "etcdctl --endpoints=127.0.0.1:23791," in done.out
-    urls = "http://etcd1:2379,http://etcd2:2379,http://etcd3:2379"
-    assert f"From containers on the network a-net: {urls}" in done.out
+    urls = "http://a-etcd1:2379,http://a-etcd2:2379,http://a-etcd3:2379"
+    assert f"In a container: {urls}" in lines
+    assert "work only in containers on the network a-net" in done.out
+    assert "On another machine: The members listen only on 127.0.0.1" in done.out
     assert "Last operation: create: succeeded. All members are serving." in done.out
     assert "?" not in done.out
 

@@ -15,6 +15,7 @@ from clusters.pki.inspection import describe
 from tests import builders
 from tests.web.conftest import Page
 
+CONNECT = "/clusters/a/connect/"
 TAB, ISSUE = "/clusters/a/security/", "/clusters/a/certificates/new/"
 
 
@@ -100,22 +101,23 @@ def test_a_cluster_without_tls_offers_no_certificates(visitor, db):
 
     page = visitor.get(TAB)
 
-    assert "client.key" not in page.html
-    assert "http://127.0.0.1:20000" in page.root.id("code-curl").text
+    assert "client.key" not in page.html + visitor.get(CONNECT).html
+    curl = visitor.get(CONNECT).root.id("example-machine-curl")
+    assert "http://127.0.0.1:20000" in curl.text
     assert visitor.get(ISSUE).status == 409
 
 
 def test_every_example_of_a_tls_cluster_uses_the_files(visitor, cluster):
-    drawer = visitor.get(TAB).root.id("connect")
+    drawer = visitor.get(CONNECT).root.id("connect-content")
 
     assert "http://" not in drawer.text
     assert "without TLS" not in drawer.text
     assert "docker exec" not in drawer.text
     for client in ("curl", "python", "go", "patroni", "kubernetes"):
-        assert "client.key" in drawer.id(f"code-{client}").text
-    assert "--key=client.key" in drawer.id("put-get").text
+        assert "client.key" in drawer.id(f"example-machine-{client}").text
+    assert "--key=client.key" in drawer.id("example-machine-etcdctl").text
     # The members advertise their containers' names, which Patroni cannot resolve.
-    assert "use_proxies: true" in drawer.id("code-patroni").text
+    assert "use_proxies: true" in drawer.id("example-machine-patroni").text
 
 
 @pytest.mark.parametrize("enabled", [True, False])
@@ -125,8 +127,9 @@ def test_examples_follow_authentication_before_the_next_check(
     state = AuthState(enabled=enabled).as_json()
     AuthObservation.objects.create(cluster=cluster, state=state, seen_at=timezone.now())
 
-    drawer = visitor.get(TAB).root.id("connect")
+    drawer = visitor.get(CONNECT).root.id("connect-content")
 
-    assert ("/auth/authenticate" in drawer.id("code-curl").text) == enabled
-    assert ("gateway certificate" in drawer.id("snippet-patroni").text) == enabled
-    assert "--user" not in drawer.id("put-get").text
+    assert ("/auth/authenticate" in drawer.id("example-machine-curl").text) == enabled
+    patroni = drawer.id("snippet-machine-patroni")
+    assert ("gateway certificate" in patroni.text) == enabled
+    assert "--user" not in drawer.id("example-machine-etcdctl").text

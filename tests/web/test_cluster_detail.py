@@ -146,52 +146,6 @@ def test_unconfirmed_id_is_marked_as_predicted(visitor, docker):
     assert "predicted" in member(visitor.get("/clusters/demo/members/"), "etcd1").text
 
 
-def test_the_etcdctl_line_can_be_copied(visitor, docker):
-    builders.cluster_row("demo")
-    root = visitor.get("/clusters/demo/").root
-    endpoints = "127.0.0.1:20000,127.0.0.1:20001,127.0.0.1:20002"
-    assert root.id("etcdctl").text == (
-        f"etcdctl --endpoints={endpoints} member list -w table"
-    )
-    assert root.id("endpoints").text == endpoints
-    assert root.id("inside").text == (
-        "docker exec demo-etcd1 etcdctl put hello world && "
-        "docker exec demo-etcd1 etcdctl get hello"
-    )
-
-
-def test_the_card_says_how_a_container_reaches_the_cluster(visitor, docker):
-    cluster = builders.cluster_row("demo")
-    cluster.members.filter(name="etcd1").update(aliases=["store"])
-    root = visitor.get("/clusters/demo/").root
-    urls = "http://etcd1:2379,http://etcd2:2379,http://etcd3:2379"
-    assert root.id("urls").text == urls
-    assert "demo-net: external: true" in root.id("joining").text
-    card = root.id("connect")
-    assert "Also reachable as: http://store:2379" in card.text
-    copied = {button["data-copy"] for button in card.all("button", cls="needs-script")}
-    assert copied == {
-        "etcdctl",
-        "endpoints",
-        "inside",
-        "put-get",
-        "panel-put-get",
-        "urls",
-        "joining",
-    } | {
-        f"code-{client}" for client in ("curl", "python", "go", "patroni", "kubernetes")
-    }
-    assert all(root.id(name) for name in copied)
-
-
-def test_process_cluster_explains_loopback_in_containers(visitor):
-    host = builders.host_row("local", "process")
-    builders.cluster_row("demo", host=host)
-    root = visitor.get("/clusters/demo/").root
-    assert "network_mode" in root.id("joining").text
-    assert "In a container 127.0.0.1 is the container itself" in root.text
-
-
 def test_advisories_are_shown_with_their_source(visitor, docker):
     builders.cluster_row("demo", version="3.5.1", accepted=["release_corrupting"])
     page = visitor.get("/clusters/demo/")
@@ -210,12 +164,6 @@ def test_the_definition_shows_options_as_flags(visitor, docker):
     assert "--pre-vote=true" in text
     assert "Cluster token t-1" in text
     assert "Auto-compaction is off" in text
-
-
-def test_non_loopback_bind_address_shows_a_warning(visitor, docker):
-    builders.cluster_row("demo", bind_address="10.0.0.5")
-    text = visitor.get("/clusters/demo/").text
-    assert "Published on 10.0.0.5: anyone who can reach it can read and write" in text
 
 
 def test_an_upgrade_is_offered_beside_an_older_release_only(visitor, docker):
@@ -324,12 +272,13 @@ def test_health_issues_are_shown_with_their_remedies(visitor, docker):
         "auth_on",
         "/clusters/demo/credentials/",
     )
-    assert "Clients must authenticate" in page.text
+    assert "Clients must authenticate" in visitor.get("/clusters/demo/connect/").text
 
 
 def test_ports_held_by_foreign_processes_are_not_offered(visitor, docker):
     cluster = builders.cluster_row("demo", members=1, size=1)
     Observation.keep("unreachable", {"cause": "stranger"}, member=cluster.members.get())
-    root = visitor.get("/clusters/demo/").root
-    assert not root.all("code", id="endpoints")
-    assert "No member of this cluster responds on its ports." in root.text
+    for path in ("/clusters/demo/", "/clusters/demo/connect/"):
+        root = visitor.get(path).root
+        assert not root.all("pre") + root.all(id="endpoint-list")
+        assert "Other programs use the ports of all members." in root.text

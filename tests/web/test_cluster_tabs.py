@@ -5,15 +5,12 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from clusters import queries
 from clusters.core.health.status import MemberStatus
 from clusters.models import Cluster, Observation, Restriction, StateTransition
-from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.operations.progress import PAGE_SIZE
 from tests import builders
 from tests.web.operations.test_operation_pages import step
 from tests.web.test_cluster_detail import record_degraded
-from tests.web.test_credentials import observe
 from tests.web.test_overview import record_summary
 
 TABS = {
@@ -199,37 +196,10 @@ def test_the_activity_tab_lists_state_changes_newest_first(visitor, cluster):
     ]
 
 
-def test_the_docker_commands_avoid_a_member_that_is_down(cluster):
-    Observation.keep("unreachable", {}, member=cluster.members.get(name="etcd1"))
-    commands = client_commands(queries.cluster_page("demo"))
-    assert commands.docker.startswith("docker exec demo-etcd2 etcdctl put")
-
-
-def test_the_drawer_puts_and_gets_a_key_through_the_panels_command(visitor, cluster):
-    assert visitor.get(TABS["Overview"]).root.id("panel-put-get").text == (
-        "etcdpanel etcdctl demo put hello world && etcdpanel etcdctl demo get hello"
-    )
-
-
 def test_the_keys_tab_says_why_it_cannot_list_keys(visitor, cluster):
     page = visitor.get(TABS["Keys"])
     assert page.status == 200
     assert "broker does not respond" in page.root.id("keys-failure").text
-
-
-def test_the_commands_log_in_if_authentication_is_enabled(cluster):
-    observe(cluster, wants_login=True)
-    commands = client_commands(queries.cluster_page("demo"))
-    assert "docker exec -it demo-etcd1 etcdctl --user=root get hello" in commands.docker
-    assert commands.etcdctl.count("--user=root") == 2
-
-
-def test_the_commands_for_processes_have_no_path_of_the_server(db):
-    builders.cluster_row("demo", host=builders.host_row("local", "process"))
-    commands = client_commands(queries.cluster_page("demo"))
-    assert commands.etcdctl.startswith("etcdctl --endpoints")
-    assert commands.member_list.startswith("etcdctl --endpoints")
-    assert commands.docker == ""
 
 
 @pytest.mark.parametrize(

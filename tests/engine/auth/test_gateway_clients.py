@@ -45,7 +45,8 @@ def test_the_command_proceeds_and_warns(create, finish, manage):  # noqa: F811
 
 
 def first_example(operator):
-    return operator.get("/clusters/a/").root.id("panel-put-get").text.split(" && ")
+    page = operator.get("/clusters/a/connect/")
+    return page.root.id("example-machine-panel").text.split(" && ")
 
 
 def test_connect_first_adds_a_user_if_none_may_write(create, finish, operator, manage):  # noqa: F811

@@ -23,7 +23,14 @@ def test_every_tab_marks_the_cluster_and_keeps_names_as_text(visitor, tab):
     page = visitor.get(f"/clusters/k8s/{tab}")
     assert "External" in page.root.id("cluster-heading").text
     assert "<b>a/b" not in page.html
-    assert " put " not in page.root.id("connect").text
+
+
+def test_connect_has_only_commands_that_read(visitor):
+    check_with("k8s", answers_of(NAMES))
+    content = visitor.get("/clusters/k8s/connect/").root.id("connect-content")
+    assert content.id("endpoint-status").text.endswith(" endpoint status -w table")
+    assert content.id("panel-get").text.startswith('etcdpanel etcdctl k8s get "" ')
+    assert " put " not in content.text
 
 
 def test_unknown_figures_are_not_shown_as_known(visitor):

@@ -66,7 +66,8 @@ def test_the_endpoints_are_copied_as_one_argument(visitor, cluster):
     page = visitor.get(PATH)
     assert page.root.one("button", **{"data-copy": "endpoint-list"})
     parts = [span.text for span in page.root.id("endpoint-list").all("span")]
-    assert (len(parts), "".join(parts)) == (3, page.root.id("endpoints").text)
+    endpoints = visitor.get(f"{PATH}connect/").root.id("endpoints-machine").text
+    assert (len(parts), "".join(parts)) == (3, endpoints)
     assert "</span><span>".join(parts) in page.html
 
 
@@ -105,7 +106,8 @@ def test_an_external_cluster_without_metrics_has_its_size_and_says_why(visitor):
     root = visitor.get("/clusters/k8s/").root
     assert lines(root.id("database")) == ["line-1"]
     assert root.id("trends").text.count("A metrics URL may be needed.") == 2
-    assert root.id("endpoint-list").text == root.id("endpoints").text
+    connect = visitor.get("/clusters/k8s/connect/").root
+    assert root.id("endpoint-list").text == connect.id("endpoints").text
     assert "quota unknown" in row(visitor.get("/"), "k8s").text
 
 

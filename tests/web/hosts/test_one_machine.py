@@ -23,7 +23,10 @@ def shop(db):
 
 
 def test_loopback_endpoints_name_their_machine(visitor, manage, shop):
-    assert ONLY_THERE in visitor.get("/clusters/shop/").root.id("connect").text
+    assert ONLY_THERE in visitor.get("/clusters/shop/").text
+    connect = visitor.get("/clusters/shop/connect/").root
+    assert ONLY_THERE in connect.id("location-machine").text
+    assert "etcdpanel etcdctl" not in connect.text
     lines = manage("show_cluster", "shop").out.splitlines()
     (note,) = (n for n, line in enumerate(lines) if line.startswith(ONLY_THERE))
     assert lines[note + 1].startswith("etcdctl --endpoints=127.0.0.1:")
