@@ -192,5 +192,5 @@ def test_the_connect_drawer_has_no_violations(tab_with, docker, display_options)
     builders.cluster_row("demo")
     page = tab_with(**display_options).open("/clusters/demo/")
     page.get_by_role("button", name="Connect").click()
-    page.locator("#endpoints-container").wait_for()
+    page.locator("#endpoints-machine").wait_for()
     assert Axe().run(page, context="#connect").response["violations"] == []

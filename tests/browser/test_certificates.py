@@ -34,7 +34,7 @@ def test_a_downloaded_certificate_is_listed_and_can_be_revoked(tab):
     expect(page.locator("#revocation-pending")).to_contain_text("etcd1, etcd2, etcd3")
     page.get_by_role("button", name="Connect").click()
     page.locator("#connect").get_by_role("radio", name="Go").check()
-    expect(page.locator("#example-container-go")).to_be_visible()
+    expect(page.locator("#example-machine-go")).to_be_visible()
     assert Axe().run(page).response["violations"] == []
 
 

@@ -3,6 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
+from clusters.models import Cluster
 from clusters.queries.clusters.connection_examples import CLIENTS, SERVICES
 from tests import builders
 
@@ -17,7 +18,7 @@ def cluster(web, docker):
 def open_drawer(tab):
     page = tab.open("/clusters/demo/")
     page.get_by_role("button", name="Connect").click()
-    expect(page.locator("#endpoints-container")).to_be_visible()
+    page.get_by_role("radio", name="In a container").check()
     return page
 
 
@@ -49,6 +50,16 @@ def test_the_open_drawer_follows_a_change_and_keeps_the_choice(tab, cluster):
     expect(page.get_by_role("radio", name="Go")).to_be_focused()
 
 
+def test_the_choice_outlasts_the_page_but_not_a_new_bind_address(tab, cluster):
+    open_drawer(tab).get_by_role("radio", name="Java").check()
+    page = tab.open("/clusters/demo/connect/")
+    expect(page.locator(SHOWN)).to_have_id("example-container-java")
+
+    Cluster.objects.update(bind_address="10.0.0.5")
+    page = tab.open("/clusters/demo/connect/")
+    expect(page.locator(SHOWN)).to_have_id("example-remote-java")
+
+
 def test_a_long_command_scrolls_on_a_phone(tab_with):
     page = open_drawer(tab_with(viewport={"width": 390, "height": 844}))
     overflows = "element => element.scrollWidth > element.clientWidth"
@@ -68,4 +79,4 @@ def test_it_works_without_a_script(tab_with):
     button.press("Enter")
     page.get_by_role("link", name="Show the endpoints and examples").click()
     page.get_by_role("radio", name="Python").check()
-    expect(page.locator(SHOWN)).to_have_id("example-container-python")
+    expect(page.locator(SHOWN)).to_have_id("example-machine-python")

@@ -119,7 +119,7 @@ def first_endpoint(page):
 def put_and_get(page, host):
     """Paste the drawer's commands into a shell."""
     page.get_by_role("button", name="Connect").click()
-    example = "container-docker" if host == "docker" else "machine-etcdctl"
+    example = "machine-docker" if host == "docker" else "machine-etcdctl"
     expect(page.locator(f"#example-{example}")).to_be_visible()
     commands = page.locator(f"#example-{example}").inner_text()
     page.get_by_role("button", name="Close").click()

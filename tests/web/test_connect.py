@@ -42,6 +42,7 @@ def test_the_cluster_page_only_links_to_the_content(visitor, docker):
 def test_each_example_has_the_endpoints_of_its_location(visitor, docker):
     builders.cluster_row("demo")
     root = visitor.get(PATH).root
+    assert chosen(root) == "machine"
     assert root.id("endpoints-machine").text == LOOPBACK
     assert root.id("endpoints-container").text == NAMES
     for client in CLIENTS:
@@ -61,6 +62,12 @@ def test_a_container_is_told_how_to_join(visitor, docker):
     assert "demo-net: external: true" in root.id("joining").text
     assert root.id("docker-run").text == "docker run --network demo-net IMAGE"
     assert "Also reachable as: http://store:2379" in root.id("location-container").text
+
+
+def test_a_container_gets_the_certificate_files(visitor, docker):
+    builders.cluster_row("demo", tls=INITIAL_TLS.as_json())
+    command = visitor.get(PATH).root.id("docker-run").text
+    assert command.endswith('--volume "$PWD":/client \\ --workdir /client IMAGE')
 
 
 def test_a_container_shares_the_network_of_processes_on_loopback(visitor):

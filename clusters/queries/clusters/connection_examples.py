@@ -1,5 +1,6 @@
 """The endpoints and examples of a managed cluster, for each client location."""
 
+import shlex
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 
@@ -9,6 +10,7 @@ from clusters.core.clients.locations import (
     widest_location,
 )
 from clusters.core.errors import Problem, SpecError
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.core.tls.client_files import format_endpoints
 from clusters.core.tls.snippets import client_snippets
@@ -23,7 +25,11 @@ from clusters.queries.clusters.client_commands import (
 from clusters.queries.clusters.container_access import ContainerAccess
 from clusters.queries.clusters.detail import ClusterPage
 from clusters.queries.clusters.etcdctl_shortcuts import Shortcut, etcdctl_shortcuts
-from clusters.queries.clusters.locations import LocationView, load_machines
+from clusters.queries.clusters.locations import (
+    ClientLocations,
+    LocationView,
+    load_machines,
+)
 from clusters.queries.texts import translate
 
 LOCATION_TITLES: Mapping[ClientLocation, Text] = {
@@ -95,6 +101,7 @@ class ConnectionExamples:
     chosen: str
     wants_login: bool
     containers: ContainerAccess
+    docker_run: str
     locations: tuple[LocationExamples, ...]
 
     @property
@@ -158,15 +165,34 @@ def connection_examples(
             ),
         )
 
-    widest = views.get(widest_location(spec))
     return ConnectionExamples(
         cluster=cluster.name,
         reachability=translate(describe_access(spec, load_machines(row))),
-        chosen=(widest if widest.urls else views.machine).location,
+        chosen=_likeliest_location(spec, views),
         wants_login=commands.wants_login,
         containers=cluster.from_containers,
+        docker_run=_docker_run(views.container.network, has_tls=commands.has_tls),
         locations=tuple(map(build, ClientLocation)),
     )
+
+
+def _likeliest_location(spec: ClusterSpec, views: ClientLocations) -> str:
+    """Return the answer to "Who connects?".
+
+    Every cluster on Docker admits containers, so that alone is no sign of them.
+    """
+    widest = views.get(widest_location(spec))
+    has_neighbors = spec.network or any(member.aliases for member in spec.members)
+    if widest.location == ClientLocation.CONTAINER and not has_neighbors:
+        return ClientLocation.MACHINE.value
+    return (widest if widest.urls else views.machine).location
+
+
+def _docker_run(network: str, *, has_tls: bool) -> str:
+    """Return the command for a client; with TLS, in the folder of its files."""
+    files = ['--volume "$PWD":/client', "--workdir /client"] if has_tls else []
+    parts = [f"docker run --network {shlex.quote(network)}", *files]
+    return " \\\n  ".join(parts) + " IMAGE"
 
 
 def find_example(cluster: ClusterPage, language: str, location: str) -> Example:

@@ -21,7 +21,11 @@ from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsMode
 from clusters.queries.authentication import cluster_clients
-from clusters.queries.clusters.client_commands import snippet_target
+from clusters.queries.clusters.client_commands import (
+    describe_location,
+    main_location,
+    snippet_target,
+)
 from clusters.queries.clusters.detail import cluster_page
 from clusters.queries.texts import translate
 from clusters.web.auth.state import ShownState
@@ -65,16 +69,22 @@ def _enable_context(name: str, shown: ShownState, _subject: str) -> Context:
     warnings = enabling_warnings(replace(clients, names=()), shown.state)
     return {
         "warnings": (gateway_warning(name, clients.tls), *warnings),
-        "gateway_steps": _gateway_steps(name),
+        **_gateway_context(name),
         "has_tls": clients.tls == TlsMode.ON,
         "has_root": ROOT in shown.state.users,
     }
 
 
-def _gateway_steps(name: str) -> list[Context]:
-    target = snippet_target(cluster_page(name), wants_login=True)
+def _gateway_context(name: str) -> Context:
+    cluster = cluster_page(name)
+    target = snippet_target(cluster, wants_login=True)
     steps = gateway_steps(name, target) if target.endpoints else ()
-    return [{"key": s.key, "text": translate(s.text), "code": s.code} for s in steps]
+    return {
+        "gateway_steps": [
+            {"key": s.key, "text": translate(s.text), "code": s.code} for s in steps
+        ],
+        "endpoints_note": describe_location(main_location(cluster)),
+    }
 
 
 def _add_user(data: QueryDict, _subject: str) -> AuthChange:

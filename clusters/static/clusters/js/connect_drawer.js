@@ -2,11 +2,14 @@
 // the drawer links to a page with the same content.
 
 import { fetchFragment } from "./connection.js";
+import { restoreExampleChoice } from "./example_choice.js";
 import { apply } from "./fragments.js";
 
 async function load(drawer) {
   const html = await fetchFragment(drawer.dataset.source);
-  if (html !== null) apply(html);
+  if (html === null) return;
+  apply(html);
+  restoreExampleChoice();
 }
 
 // The page of an operation gets its drawer later, so the listeners are on the document.

@@ -2,6 +2,7 @@
 // page unchanged.
 
 import { fetchFragment } from "./connection.js";
+import { restoreExampleChoice } from "./example_choice.js";
 import { showLocalTimes } from "./local_times.js";
 
 const FILE_NAME = /filename(?:="|\*=utf-8'')([^"]*)/;
@@ -29,6 +30,7 @@ async function issue(form) {
   const result = document.getElementById("issued");
   result.innerHTML = (await fetchFragment(`${issued}&part=live`)) ?? "";
   showLocalTimes(result);
+  restoreExampleChoice();
   result.focus();
 }
 

@@ -3,6 +3,7 @@
 import { updateAges } from "./ages.js";
 import { loadConnectDrawer } from "./connect_drawer.js";
 import { enableCopyButtons } from "./copy.js";
+import { rememberExampleChoice } from "./example_choice.js";
 import { issueCertificates } from "./issue_certificate.js";
 import { pollForUpdates } from "./live.js";
 import { enterLocalTimes, showLocalTimes } from "./local_times.js";
@@ -22,6 +23,7 @@ closeMenusOnLeave();
 switchTheme();
 enableSwitcher();
 loadConnectDrawer();
+rememberExampleChoice();
 issueCertificates();
 submitOnce();
 pollForUpdates();
