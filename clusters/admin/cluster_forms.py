@@ -36,6 +36,7 @@ from clusters.queries.texts import translate
 
 # Prefixes for nested fields, because admin field names cannot contain dots.
 OPTION, DISCOVERY = "option_", "discovery_"
+_PREVIEW = "_preview"
 
 
 class AdminCheckboxes(forms.CheckboxSelectMultiple):
@@ -84,8 +85,12 @@ class DatalistInput(forms.TextInput):
 
 
 class ClusterCreateForm(ActionForm):
-    """Form to create a cluster. The action validates it and sets `action_error`."""
+    """Form to create a cluster. The action validates it and sets `action_error`.
 
+    The Preview button shows the form again, with its `plan`.
+    """
+
+    plan: queries.PlanPreview | None = None
     key = forms.CharField(label="", widget=forms.HiddenInput, initial=uuid.uuid4)
 
     class Meta:
@@ -150,11 +155,20 @@ class ClusterCreateForm(ActionForm):
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
         refuse_repeated_options(self, OPTION, PRESELECTED_OPTIONS)
-        self._show_warnings()
-        add_action_errors(
-            self, self.action_error, {"options.": OPTION, "discovery.": DISCOVERY}
-        )
+        error = self.action_error
+        if _PREVIEW in self.data and not self.errors:
+            try:
+                self.plan = queries.preview_cluster(self.cluster_request())
+            except SpecError as refusal:
+                error = refusal
+        if self.plan or isinstance(error, SpecError):
+            self._show_warnings()
+        add_action_errors(self, error, {"options.": OPTION, "discovery.": DISCOVERY})
         return cleaned
+
+    def is_valid(self) -> bool:
+        """Keep the admin site from saving a preview."""
+        return super().is_valid() and _PREVIEW not in self.data
 
     def cluster_request(self) -> ClusterRequest:
         cleaned = self.cleaned_data
@@ -174,8 +188,6 @@ class ClusterCreateForm(ActionForm):
 
     def _show_warnings(self) -> None:
         """Show a checkbox for each warning, including those already accepted."""
-        if not isinstance(self.action_error, SpecError):
-            return
         found = queries.request_warnings(self.cluster_request())
         warnings = {problem.code: translate(problem.text) for problem in found}
         field = self.fields["accept"]

@@ -42,6 +42,7 @@ _CREATE_FIELDSETS = (
         None,
         {"fields": ("name", "size", "version", "bootstrap", "hosts", "accept", "key")},
     ),
+    (_("Who connects?"), {"fields": ("bind_address",)}),
     ("TLS", {"fields": ("tls", "server_names", *CA_FIELDS)}),
     (
         _("Advanced"),
@@ -53,7 +54,6 @@ _CREATE_FIELDSETS = (
                 "member_aliases",
                 "client_ports",
                 "peer_ports",
-                "bind_address",
                 "image",
                 "memory",
                 "cpus",
@@ -94,6 +94,7 @@ _DEFINITION_FIELDS = (
     "cpus",
     "labels",
     "bind_address",
+    "reachability",
     "connections",
     "network",
     "options",
@@ -197,6 +198,10 @@ class ClusterAdmin(ActionModelAdmin):
     @admin.display(description=_("writing keys allowed"), boolean=True)
     def key_writes(self, cluster: Cluster) -> bool:
         return cluster.external.allows_key_writes
+
+    @admin.display(description=_("who connects"))
+    def reachability(self, cluster: Cluster) -> str:
+        return queries.cluster_page(cluster.name).reachability
 
     @admin.display(description="TLS")
     def connections(self, cluster: Cluster) -> str:

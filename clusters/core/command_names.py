@@ -159,7 +159,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "cut-over": Verb(
             "migrate_cluster",
             summary=_("Step 3: replace the target's data with the source's."),
-            without="--host --version",
+            without="--host --version --bind-address",
             last=_TARGET,
         ),
         "show": Verb("show_migration"),

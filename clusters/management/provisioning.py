@@ -25,6 +25,7 @@ class ProvisioningCommand(OperationStartCommand):
         self.print_line(f"{page.name}: {progress.explanation}")
         for line in (*finish_lines(page), *member_table(page.members)):
             self.print_line(line)
+        self.print_line(page.reachability)
         self.print_line(member_list_for_terminal(page, self.terminal.search_path()))
 
     def extra_json(self, progress: OperationProgress) -> dict[str, Any]:
@@ -34,6 +35,7 @@ class ProvisioningCommand(OperationStartCommand):
         return {
             "endpoints": page.endpoints,
             "client_urls": page.client_urls,
+            "reachability": page.reachability,
             "members": [asdict(member) for member in page.members],
         }
 
@@ -49,6 +51,7 @@ class ProvisioningCommand(OperationStartCommand):
 def plan_json(preview: PlanPreview) -> dict[str, Any]:
     data = asdict(preview)
     data["spec"] = preview.spec.as_json()
+    del data["is_on_own_machine"]
     return data
 
 

@@ -35,6 +35,12 @@ def add_settings_arguments(parser: CommandParser) -> None:
             help=_("one per member (default: as in the deleted cluster, if free)"),
         )
     group.add_argument(
+        "--bind-address",
+        default="",
+        metavar="IP",
+        help=_("address that ports listen on (default: the old one, or 127.0.0.1)"),
+    )
+    group.add_argument(
         "--option",
         action="append",
         default=[],
@@ -62,6 +68,7 @@ def parse_restore_settings(args: Namespace) -> RestoreSettings:
         new_cas=args.new_cas,
         client_ports=args.client_port,
         peer_ports=args.peer_port,
+        bind_address=args.bind_address,
         options={name: None if value == "" else value for name, value in options},
     )
 

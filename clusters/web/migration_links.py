@@ -6,7 +6,11 @@ from urllib.parse import urlencode
 from django.http import HttpRequest
 from django.urls import reverse
 
-from clusters.core.migration.options import DifferenceCode, list_differences
+from clusters.core.migration.options import (
+    DifferenceCode,
+    access_differences,
+    list_differences,
+)
 from clusters.models import Operation
 from clusters.queries import OperationProgress, PlanPreview
 from clusters.queries.cluster_rows import find_cluster
@@ -35,7 +39,12 @@ def target_form_context(
     spec = plan.spec if plan else None
     known = load_source_settings(find_cluster(source))
     found = (
-        list_differences(known, spec.name, spec.version, spec.options) if spec else ()
+        (
+            *access_differences(known, spec),
+            *list_differences(known, spec.name, spec.version, spec.options),
+        )
+        if spec
+        else ()
     )
     shown = (one for one in found if one.code != DifferenceCode.OPTIONS_UNREAD)
     return {

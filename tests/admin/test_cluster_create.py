@@ -190,3 +190,14 @@ def test_concurrent_creates_of_one_name_create_one_cluster(root, hosts):
     loser = next(page for page in pages if page.status == 200)
     assert loser.non_field_error or loser.error_at("name")
     assert Cluster.objects.count() == Operation.objects.count() == 1
+
+
+def test_the_preview_and_the_cluster_say_who_can_connect(send, root):
+    assert "Only programs on the panel" in send(_preview="1").text
+    opened = {"bind_address": "10.0.0.9", "_preview": "1"}
+    assert "Anyone who can reach 10.0.0.9" in send(**opened).text
+    assert "machine that reaches 10.0.0.9" in send(**opened, tls="on").text
+    assert not Cluster.objects.exists()
+    send(bind_address="10.0.0.9", tls="on")
+    page = root.get(f"/admin/clusters/cluster/{Cluster.objects.get().pk}/change/")
+    assert "machine that reaches 10.0.0.9" in page.text

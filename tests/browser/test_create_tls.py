@@ -3,16 +3,16 @@
 from playwright.sync_api import expect
 
 from clusters.models import CertificateAuthority
-from tests.browser.form_helpers import open_settings
 from tests.pki.authorities import intermediate
 
 
 def test_the_switch_follows_the_address_until_the_user_sets_it(tab, docker):
     page, ca = tab.open("/clusters/new/"), intermediate()
     switch, note = page.get_by_label("Mutual TLS"), page.locator("#plan-tls")
-    open_settings(page)
-    for address, shown in (("0.0.0.0", "Mutual TLS"), ("127.0.0.1", "No TLS")) * 2:
-        page.get_by_label("Bind address").fill(address)
+    for answer, shown in (("remote", "Mutual TLS"), ("machine", "No TLS")) * 2:
+        page.check(f"[name=who_connects][value={answer}]")
+        if answer == "remote":
+            page.get_by_label("Bind address").fill("0.0.0.0")
         expect(note).to_contain_text(shown)
         expect(switch).to_be_checked(checked=shown != "No TLS")
 

@@ -32,13 +32,16 @@ class Page:
     @property
     def answers(self):
         """The data that a browser would submit for the create form as rendered."""
-        form = self.root.one("form", action="/clusters/new/")
+        return self.answers_of(self.root.one("form", action="/clusters/new/"))
+
+    @staticmethod
+    def answers_of(form):
         sent = {}
         for element in form.walk():
             name, kind = element.get("name"), element.get("type")
             if element.tag == "input" and kind in {"radio", "checkbox"}:
                 if element.has("checked") and not element.has("disabled"):
-                    sent.setdefault(name, []).append(element["value"])
+                    sent.setdefault(name, []).append(element.get("value") or "on")
             elif element.tag == "input" and kind != "submit":
                 sent.setdefault(name, []).append(element.get("value"))
             elif element.tag == "select":

@@ -97,7 +97,7 @@ def restore_past_as_new(
     kind, target = OperationKind.CREATE, moment.parse(name)
     # `latest` moves on, so a repeated request is recognized by what was asked.
     asked = {"source": name, "moment": asdict(moment), "name": new_name}
-    asked |= {"hosts": list(hosts), "settings": asdict(settings)}
+    asked |= {"hosts": list(hosts), "settings": settings.as_json()}
 
     def submit() -> Operation:
         choice, warnings = choose_after_check(actor, target)

@@ -44,6 +44,11 @@ class ImportBody(StrictSerializer):
     hosts = optional_list(
         "Host names. Empty: the first usable host, containers before processes."
     )
+    bind_address = optional_text(
+        "Address that the ports listen on, such as 0.0.0.0. Empty: that of the ports "
+        "in the file, or 127.0.0.1.",
+        max_length=100,
+    )
     discovery = StrictCharField(
         default=TokenChoice.KEEP.value,
         help_text="What to do with a discovery token in the file: keep or renew.",

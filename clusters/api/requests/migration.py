@@ -17,6 +17,9 @@ class MigrationTargetQuery(StrictSerializer):
 
     to = text_parameter("The `name` in the answer.", max_length=40)
     version = text_parameter("Its etcd version. Default: the newest.", max_length=20)
+    bind_address = text_parameter(
+        "Address that its ports listen on. Default: 127.0.0.1.", max_length=100
+    )
 
 
 class RehearsalBody(StrictSerializer):

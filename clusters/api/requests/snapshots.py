@@ -76,6 +76,11 @@ class RestoreBody(StrictSerializer):
     )
     client_ports = IntegerListField(required=False, help_text=_PORTS)
     peer_ports = IntegerListField(required=False, help_text=_PORTS)
+    bind_address = optional_text(
+        "Address that the new cluster's ports listen on, such as 0.0.0.0. Default: "
+        "that of the old cluster if it was managed, else 127.0.0.1.",
+        max_length=100,
+    )
     options = OptionsField(
         child=OptionInputField(allow_null=True),
         required=False,

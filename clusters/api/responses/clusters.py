@@ -169,6 +169,8 @@ class ClientLocationsAnswer(Answer):
     machine = ClientLocationAnswer(help_text="On the members' machine.")
     container = ClientLocationAnswer(help_text="In a container on that machine.")
     remote = ClientLocationAnswer(help_text="On another machine.")
+    widest = described("The farthest location that the bind address is meant for.")
+    summary = described("Where clients can reach the cluster, as a sentence.")
 
 
 @derived_from(ContainerAccess)

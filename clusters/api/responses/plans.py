@@ -46,7 +46,7 @@ class PlannedStepAnswer(Answer):
     """One line of the plan."""
 
 
-@derived_from(PlanPreview, exclude=["spec"])
+@derived_from(PlanPreview, exclude=["spec", "is_on_own_machine"])
 class PlanAnswer(Answer):
     """What a create would do. Nothing was created."""
 
@@ -67,9 +67,7 @@ class PlanAnswer(Answer):
     )
     discovery_url = described("Empty if its token does not exist yet.")
     zone_lines = described("Records that the DNS zone must contain (dns_srv).")
-    reachability = described(
-        "Who can connect to a cluster on other machines; otherwise empty."
-    )
+    reachability = described("Where clients can reach the cluster.")
     host_losses = PlannedLossAnswer(many=True)
     tls = described("The cluster gets mutual TLS.")
     tls_note = described("What that, or its absence, means for clients.")

@@ -99,6 +99,9 @@ class PlaceAnswer(Answer):
     waiting = described("Number of snapshots and repaired files waiting to be copied.")
 
 
+_REACHABILITY = "For a new cluster: where clients can reach it."
+
+
 class RestorePreviewAnswer(Answer):
     """The plan of a restore, in place or as a new cluster."""
 
@@ -116,6 +119,7 @@ class RestorePreviewAnswer(Answer):
         "ones. `none`: no TLS."
     )
     tls_note = CharField(help_text="The reason, and the effect on clients.")
+    reachability = CharField(help_text=_REACHABILITY)
     revision = IntegerField(required=False, help_text="The snapshot's revision.")
     lost_revisions = IntegerField(
         required=False,
@@ -162,6 +166,7 @@ class RewindPreviewAnswer(Answer):
         "Writes in this many seconds before that time may be missing."
     )
     source = described("The snapshot to rewind. Empty: a new one is taken first.")
+    reachability = CharField(required=False, help_text=_REACHABILITY)
 
 
 @derived_from(RangeView)

@@ -98,7 +98,9 @@ class MigrationTarget(ClusterApiView):
     )
     def get(self, request: Request, name: str) -> Response:
         query = parse_query(request, MigrationTargetQuery)
-        proposed = propose_target(name, query["to"], query["version"])
+        proposed = propose_target(
+            name, query["to"], query["version"], query["bind_address"]
+        )
         return Response(create_body(proposed))
 
 

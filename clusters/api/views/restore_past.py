@@ -62,12 +62,15 @@ class PastRestore(ClusterApiView):
         accept = params["accept"]
         if is_dry_run:
             preview = preview_past_snapshot(actor, name, **asdict(moment))
-            notes = {}
+            notes: dict[str, object] = {}
             if selection:
                 check_keys(name, moment, selection)
                 preview = count_selected_keys(actor, name, preview, selection)
             elif not params["in_place"]:
-                check_as_new(name, preview, params["name"], accept=accept, **new)
+                found = check_as_new(
+                    name, preview, params["name"], accept=accept, **new
+                )
+                notes["reachability"] = found.reachability
             else:
                 preview, problems = preview_past_in_place(
                     actor, name, moment, preview, accept

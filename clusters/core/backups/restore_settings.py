@@ -1,7 +1,7 @@
 """Settings that a user can change when restoring a snapshot as a new cluster."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import asdict, dataclass, field, fields, replace
 from typing import Any, Self
 
 from clusters.core.backups.manifest import Manifest
@@ -34,6 +34,7 @@ class RestoreSettings:
     size: int | None = None
     client_ports: Sequence[int] = ()
     peer_ports: Sequence[int] = ()
+    bind_address: str = ""
     options: OptionChanges = field(default_factory=dict)
     raise_revision: bool = True
     tls: bool | None = None
@@ -43,6 +44,10 @@ class RestoreSettings:
     def from_values(cls, values: Mapping[str, Any]) -> Self:
         """Pick the settings out of a validated form or request body."""
         return cls(**{f.name: values[f.name] for f in fields(cls) if f.name in values})
+
+    def as_json(self) -> dict[str, Any]:
+        """Serialize, omitting newer fields if empty so that old hashes stay valid."""
+        return {k: v for k, v in asdict(self).items() if v or k != "bind_address"}
 
     def apply(self, request: ClusterRequest) -> ClusterRequest:
         """Apply the settings to a request; raise SpecError for an unknown option."""
@@ -61,6 +66,7 @@ class RestoreSettings:
             size=request.size if self.size is None else self.size,
             client_ports=tuple(self.client_ports),
             peer_ports=tuple(self.peer_ports),
+            bind_address=self.bind_address.strip() or request.bind_address,
             options=apply_option_changes(request.options, options),
             tls=tls,
             keeps_cas=request.keeps_cas and not self.new_cas,

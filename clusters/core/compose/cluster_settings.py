@@ -272,11 +272,17 @@ def _listen_port(service: Service, setting: str, default_port: int) -> int:
 
 
 def _bind_address(members: Sequence[Peer], notes: ImportNotes) -> str:
-    """Return the IPv4 address that all ports share.
+    """Return the user's choice, or else the IPv4 address that all ports share.
 
     Otherwise return all addresses if the file asks for them and has TLS, or loopback.
     """
     found = {address for peer in members for address in _addresses(peer.service)}
+    if chosen := notes.bind_address:
+        is_same = {address or ANY_ADDRESS for address in found} == {chosen}
+        note = notes.note_imported if is_same else notes.note_changed
+        for peer in members:
+            note(peer.service.name, "ports", _address_note(chosen, notes))
+        return chosen
     if not found:
         return LOOPBACK
     only = next(iter(found)) if len(found) == 1 else ""
@@ -284,14 +290,17 @@ def _bind_address(members: Sequence[Peer], notes: ImportNotes) -> str:
         only = ANY_ADDRESS
     if only and ":" not in only:
         for peer in members:
-            text = say("Ports will be published on {address}.", address=only)
-            if not notes.capabilities.networks:
-                text = say("Members listen on {address}.", address=only)
-            notes.note_imported(peer.service.name, "ports", text)
+            notes.note_imported(peer.service.name, "ports", _address_note(only, notes))
         return only
     for peer in members:
         notes.note_changed(peer.service.name, "ports", _loopback_note(notes))
     return LOOPBACK
+
+
+def _address_note(address: str, notes: ImportNotes) -> Text:
+    if notes.capabilities.networks:
+        return say("Ports will be published on {address}.", address=address)
+    return say("Members listen on {address}.", address=address)
 
 
 def _loopback_note(notes: ImportNotes) -> Text:

@@ -97,14 +97,17 @@ def read_compose(  # noqa: PLR0913 (the answers of a form)
     capabilities: HostCapabilities = DOCKER_HOST,
     service: str = "",
     keeps_other_flags: bool = False,
+    bind_address: str = "",
 ) -> ComposeImportResult:
     """Read a file; `version` wins over its tags, `repository` is the panel's image.
 
     `capabilities` are those of the hosts on which the members will run.
     Of several clusters in the file, the one that `service` belongs to is read.
+    A `bind_address` wins over the addresses of the file's ports.
     """
     notes = ImportNotes(capabilities=capabilities)
     notes.keeps_other_flags = keeps_other_flags
+    notes.bind_address = bind_address
     bodies: Mapping[str, Mapping[str, object]] = resolve_services(document, notes)
     if service:
         bodies = _without_other_clusters(service, bodies, document, notes, repository)

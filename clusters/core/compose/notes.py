@@ -66,11 +66,13 @@ class ImportNotes:
     `capabilities` are those of the target hosts; they decide which notes apply.
     `has_tls` is set once the members are known to use TLS. `keeps_other_flags` is set
     if the user has accepted them, and `offers_other_flags` if that would import more.
+    `bind_address` is the user's choice, which replaces the file's.
     """
 
     def __init__(self, *, capabilities: HostCapabilities = DOCKER_HOST) -> None:
         self.capabilities = capabilities
         self.has_tls = False
+        self.bind_address = ""
         self.keeps_other_flags = self.offers_other_flags = False
         self._understood = NoteList()
         self._changed = NoteList()

@@ -1,9 +1,11 @@
 """Give a target the source's etcd options, and describe what still differs."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
+from urllib.parse import urlsplit
 
+from clusters.core.clients.locations import ClientLocation, widest_location
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.etcd.flag_releases import as_flag, format_value, read_setting
 from clusters.core.etcd.option_values import Value, parse_flag_value
@@ -15,9 +17,11 @@ from clusters.core.etcd.options import (
 )
 from clusters.core.etcd.releases import Version, is_newer_line
 from clusters.core.health.space import DEFAULT_QUOTA
+from clusters.core.network.urls import is_loopback
 from clusters.core.reconfiguration.options import QUOTA, Options
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
+from clusters.core.tls.extra_names import parse_address
 
 REQUEST_LIMITS = {"max_request_bytes": DEFAULT_MAX_REQUEST_BYTES, "max_txn_ops": 128}
 _LIMITS = {**REQUEST_LIMITS, QUOTA: DEFAULT_QUOTA}
@@ -42,6 +46,7 @@ class DifferenceCode(StrEnum):
     COMPACTION_UNREAD = "compaction_unread"
     CONTINUOUS_BACKUP_ENDS = "continuous_backup_ends"
     SETTING_KEPT = "setting_kept"
+    TARGET_ON_LOOPBACK = "target_on_loopback"
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +62,7 @@ class SourceSettings:
     """What is known of a source. `unsupported` flags are none of the panel's options.
 
     `largest_value` is the size of the largest key with its value, at the rehearsal.
+    `network_hosts` are the names and addresses, other than loopback, that it serves at.
     """
 
     version: str
@@ -64,6 +70,7 @@ class SourceSettings:
     unsupported: tuple[str, ...] = ()
     is_compacted: bool = False
     largest_value: int = 0
+    network_hosts: tuple[str, ...] = ()
 
 
 def read_options(flags: Mapping[str, str]) -> dict[str, Value]:
@@ -126,6 +133,49 @@ def list_differences(
         )
         yield Difference(DifferenceCode.OPTION_DROPPED, text)
     yield from _unread_differences(source, name, options)
+
+
+def find_network_hosts(
+    endpoints: Iterable[str], advertised: Iterable[str]
+) -> tuple[str, ...]:
+    """Return the hosts in a source's client URLs that other machines may be using.
+
+    An advertised name without a dot is left out: usually only containers resolve it.
+    """
+    hosts = [
+        *map(_host_of, endpoints),
+        *(host for host in map(_host_of, advertised) if {".", ":"} & set(host)),
+    ]
+    return tuple(host for host in dict.fromkeys(hosts) if _is_on_network(host))
+
+
+def _host_of(url: str) -> str:
+    try:
+        return urlsplit(url).hostname or ""
+    except ValueError:
+        return ""
+
+
+def _is_on_network(host: str) -> bool:
+    if address := parse_address(host):
+        return not (address.is_loopback or address.is_unspecified)
+    return bool(host) and not is_loopback(host)
+
+
+def access_differences(
+    source: SourceSettings, target: ClusterSpec
+) -> Iterator[Difference]:
+    """Yield a difference if the source's clients on other machines would be cut off."""
+    if source.network_hosts and widest_location(target) != ClientLocation.REMOTE:
+        text = say(
+            "The source serves at {hosts}, but {name} listens only on {address}, so "
+            "clients on other machines cannot reach it. To let them in, change its "
+            "bind address.",
+            hosts=", ".join(source.network_hosts),
+            name=target.name,
+            address=target.bind_address,
+        )
+        yield Difference(DifferenceCode.TARGET_ON_LOOPBACK, text)
 
 
 def format_options(options: Mapping[str, object]) -> list[str]:

@@ -155,11 +155,10 @@ def _network_problems(
         yield field_problem("network", "network_missing", text)
 
 
-def _address_problems(
-    request: ClusterRequest, *, is_published: bool
-) -> Iterator[Problem]:
+def invalid_address_problems(bind_address: str) -> Iterator[Problem]:
+    """Yield a problem if the bind address is not an IPv4 address."""
     try:
-        address = ipaddress.ip_address(request.bind_address)
+        address = ipaddress.ip_address(bind_address)
     except ValueError:
         text = say("Use an IP address of the host, such as 127.0.0.1.")
         yield field_problem("bind_address", "address_invalid", text)
@@ -167,7 +166,16 @@ def _address_problems(
     if address.version != 4:  # noqa: PLR2004 (IPv4)
         text = say("Use an IPv4 address.")
         yield field_problem("bind_address", "address_invalid", text)
-    elif is_published and str(address) not in {LOOPBACK, ANY_ADDRESS}:
+
+
+def _address_problems(
+    request: ClusterRequest, *, is_published: bool
+) -> Iterator[Problem]:
+    if problems := tuple(invalid_address_problems(request.bind_address)):
+        yield from problems
+        return
+    address = ipaddress.ip_address(request.bind_address)
+    if is_published and str(address) not in {LOOPBACK, ANY_ADDRESS}:
         text = say(
             "The members cannot bind to {address}: each publishes its ports on the "
             "address of its own machine. Leave the bind address at its default, or use "

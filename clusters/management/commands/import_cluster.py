@@ -44,6 +44,12 @@ class Command(ProvisioningCommand):
                 _("etcd version; default: that of the images in the file"),
             ),
             (
+                "--bind-address",
+                "",
+                "IP",
+                _("address that ports listen on; default: the file's, or 127.0.0.1"),
+            ),
+            (
                 "--discovery",
                 TokenChoice.KEEP.value,
                 "WHAT",
@@ -96,6 +102,7 @@ class Command(ProvisioningCommand):
             version=args.version,
             hosts=tuple(args.host),
             service=args.service,
+            bind_address=args.bind_address,
             accept=args.accept,
             discovery=args.discovery,
             env_file=_read_text(env_file, "env-file") if env_file else "",

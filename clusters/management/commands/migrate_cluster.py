@@ -86,6 +86,12 @@ class Command(ProvisioningCommand):
             help=_("the target's etcd version (default: the newest)"),
         )
         add(
+            "--bind-address",
+            default="",
+            metavar="IP",
+            help=_("address that the target's ports listen on (default: 127.0.0.1)"),
+        )
+        add(
             "--client-ports",
             type=_parse_ports,
             default=(),
@@ -144,7 +150,7 @@ class Command(ProvisioningCommand):
     def _prepare(self, args: Namespace) -> ExitCode:
         if not args.hosts:
             await_host_checks()
-        request = propose_target(args.name, args.to, args.version)
+        request = propose_target(args.name, args.to, args.version, args.bind_address)
         request = replace(request, hosts=tuple(args.hosts) or request.hosts)
         operation = with_accepted_warnings(self, args, partial(self._create, request))
         args.host = args.hosts  # only this step offers another host
@@ -205,7 +211,11 @@ def _require_one_step(args: Namespace) -> None:
             target=args.to[:60],
         )
         raise field_error("step", "step_required", text)
-    for field, value in (("host", args.hosts), ("version", args.version)):
+    for field, value in (
+        ("host", args.hosts),
+        ("version", args.version),
+        ("bind_address", args.bind_address),
+    ):
         if value and not args.prepare:
             raise field_error(field, "other_step", say("Only together with --prepare."))
     for field in ("client_ports", "dry_run"):

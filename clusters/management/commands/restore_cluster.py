@@ -4,6 +4,7 @@ from argparse import Namespace
 from collections.abc import Callable
 from dataclasses import asdict, replace
 from functools import partial
+from typing import Any
 from uuid import UUID
 
 from django.core.management.base import CommandParser
@@ -42,7 +43,7 @@ from clusters.management.restore_arguments import (
 )
 from clusters.management.restore_command import RestoreCommand
 from clusters.management.snapshots import add_snapshot_argument
-from clusters.models import Operation
+from clusters.models.operation import Operation, OperationKind
 from clusters.queries import OperationProgress
 from clusters.queries.backups.dry_runs import restore_notes
 from clusters.queries.backups.external import manual_restore_error
@@ -169,13 +170,16 @@ class Command(RestoreCommand):
         else:
             self._lead_with_new_keys(args, past.keys_afterwards)
         print_notes(self, args, past)
+        more: dict[str, str] = {}
         if args.dry_run and not args.in_place:
             chosen = {"hosts": args.host, "accept": args.accept, "settings": settings}
-            self._describe(args, check_as_new(name, past, args.new_name, **chosen))
+            preview = check_as_new(name, past, args.new_name, **chosen)
+            self._describe(args, preview)
+            more["reachability"] = preview.reachability
         if args.dry_run:
             if args.json:
                 self.print_json(
-                    moment_json(past) | {"problems": problems_json(problems)}
+                    moment_json(past) | more | {"problems": problems_json(problems)}
                 )
             for line in () if args.json else plan_lines((), problems):
                 self.print_line(line)
@@ -268,6 +272,16 @@ class Command(RestoreCommand):
         template = _("%(name)s: size %(size)s, etcd %(version)s, on %(hosts)s.")
         self.print_line(template % values)
         self.print_line(preview.tls_note)
+        self.print_line(preview.reachability)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s serves the data of the snapshot.") % progress.cluster)
+        if progress.kind == OperationKind.CREATE:
+            self.print_line(queries.cluster_page(progress.cluster).reachability)
+
+    def extra_json(self, progress: OperationProgress) -> dict[str, Any]:
+        found = super().extra_json(progress)
+        if progress.kind == OperationKind.CREATE and progress.cluster_exists:
+            page = queries.cluster_page(progress.cluster)
+            return found | {"reachability": page.reachability}
+        return found

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from clusters.core.auth.restore import restart_clients_warning
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_settings import RestoreSettings, snapshot_problems
+from clusters.core.clients.locations import describe_access
 from clusters.core.errors import Problem, SpecError
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.provisioning.builder import build_spec
@@ -48,6 +49,7 @@ class RestorePreview:
     hosts: tuple[str, ...]
     cas: str
     tls_note: str
+    reachability: str = ""
 
 
 def successor_notes(row: Snapshot, data_of: str = "") -> Iterator[Problem]:
@@ -109,6 +111,7 @@ def preview_restore(
         hosts=spec.hosts,
         cas=tls.cas.value,
         tls_note=translate(tls.reason),
+        reachability=translate(describe_access(spec, candidates)),
     )
 
 

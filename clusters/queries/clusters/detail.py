@@ -129,6 +129,11 @@ class ClusterPage(ClusterRow):
         return self.client_locations
 
     @property
+    def reachability(self) -> str:
+        """Say where clients can reach a managed cluster."""
+        return self.client_locations.summary if self.client_locations else ""
+
+    @property
     def can_maintain(self) -> bool:
         """Return whether the panel may compact, defragment and clear alarms."""
         return self.external is None or self.external.allows_maintenance

@@ -7,6 +7,8 @@ from clusters.core.clients.locations import (
     ClientLocation,
     LocationAccess,
     access_by_location,
+    describe_access,
+    widest_location,
 )
 from clusters.core.etcd.access import Endpoint
 from clusters.core.request import HostCandidate
@@ -36,11 +38,16 @@ class LocationView:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClientLocations:
-    """The view of each `ClientLocation`."""
+    """The view of each `ClientLocation`.
+
+    `widest` is the answer to "Who connects?", and `summary` says the same in full.
+    """
 
     machine: LocationView
     container: LocationView
     remote: LocationView
+    widest: str
+    summary: str
 
     def get(self, location: ClientLocation | str) -> LocationView:
         view: LocationView = getattr(self, ClientLocation(location).value)
@@ -59,7 +66,11 @@ def client_locations(
     excluded: Collection[str] = (),
 ) -> ClientLocations:
     access = access_by_location(spec, machines, excluded)
-    return ClientLocations(**{key.value: _view(one) for key, one in access.items()})
+    return ClientLocations(
+        **{key.value: _view(one) for key, one in access.items()},
+        widest=widest_location(spec).value,
+        summary=translate(describe_access(spec, machines)),
+    )
 
 
 def _view(access: LocationAccess) -> LocationView:

@@ -76,6 +76,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
     env_file: str = "",
     env_path: str = ".env",
     service: str = "",
+    bind_address: str = "",
     accept: Sequence[str] = (),
     environment: ProvisioningEnvironment | None = None,
 ) -> ImportView:
@@ -101,6 +102,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
             version=resolve_version(version, chosen),
             repository=repository,
             service=service,
+            bind_address=bind_address.strip(),
             keeps_other_flags=OTHER_FLAG in accept,
             capabilities=capabilities_of(chosen),
         )

@@ -11,7 +11,9 @@ from clusters.core.migration.options import (
     Difference,
     DifferenceCode,
     SourceSettings,
+    access_differences,
     find_carried_options,
+    find_network_hosts,
     format_options,
     list_differences,
     read_options,
@@ -82,7 +84,15 @@ def load_source_settings(source: Cluster) -> SourceSettings:
         is_compacted=rehearsal.get("is_compacted")
         or bool(evidence.history and evidence.history.oldest > 1),
         largest_value=rehearsal.get("largest_value", 0),
+        network_hosts=_network_hosts(source),
     )
+
+
+def _network_hosts(source: Cluster) -> tuple[str, ...]:
+    if source.is_managed:
+        return ()
+    advertised = (url for one in source.external.members for url in one.client_urls)
+    return find_network_hosts(source.external.endpoints, advertised)
 
 
 def compare_clusters(
@@ -100,6 +110,7 @@ def compare_clusters(
         options=carried,
         settings=settings,
         differences=(
+            *access_differences(known, spec),
             *list_differences(known, spec.name, spec.version, options),
             *_kept_settings(target.name, settings),
         ),

@@ -1,5 +1,7 @@
 """What to set up before a migration: a target like the source, and certificates."""
 
+from dataclasses import replace
+
 from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.errors import SpecError
 from clusters.core.etcd.options import OTHER_FLAG, OTHER_OPTIONS
@@ -13,8 +15,10 @@ from clusters.core.etcd.releases import (
 from clusters.core.etcd.topology import SIZES
 from clusters.core.migration.options import propose_options
 from clusters.core.migration.rules import older_version_problem
+from clusters.core.provisioning.placement import invalid_address_problems
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest
+from clusters.core.spec import LOOPBACK
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster
 from clusters.queries.advisory import report_advisory
@@ -26,14 +30,21 @@ from clusters.queries.migration.differences import (
 from clusters.queries.migration.validation import source_problems
 
 
-def propose_target(name: str, target: str, version: str = "") -> ClusterRequest:
+def propose_target(
+    name: str, target: str, version: str = "", bind_address: str = ""
+) -> ClusterRequest:
     """Return the request that creates a target, unless the source cannot be moved."""
     source = find_cluster(name)
     if errors := [each for each in source_problems(source) if not each.can_accept]:
         raise SpecError(errors)
     if version and is_newer_line(source.version, str(find_release(version))):
         raise SpecError([older_version_problem(source.version)])
-    request = target_request(source, target, version)
+    request = replace(
+        target_request(source, target, version),
+        bind_address=bind_address.strip() or LOOPBACK,
+    )
+    if problems := tuple(invalid_address_problems(request.bind_address)):
+        raise SpecError(problems)
     report_advisory(warn_of_other_flags(request.options))
     return request
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from clusters.core.clients.locations import describe_access
 from clusters.core.discovery.dns import build_zone, zone_lines
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.ids import as_hex_or_empty
@@ -26,7 +27,7 @@ from clusters.core.provisioning.builder import (
     default_version,
 )
 from clusters.core.provisioning.ports import can_reallocate_ports
-from clusters.core.provisioning.reachability import describe_reachability, describe_tls
+from clusters.core.provisioning.tls_note import describe_tls
 from clusters.core.provisioning.validation import request_problems, version_problems
 from clusters.core.request import ClusterRequest, DiscoveryResources, HostCandidate
 from clusters.core.spec import ClusterSpec
@@ -111,6 +112,7 @@ class PlanPreview:
     tls: bool = False
     tls_note: str = ""
     server_names: tuple[str, ...] = ()
+    is_on_own_machine: bool = False
 
     @property
     def option_lines(self) -> list[str]:
@@ -120,7 +122,8 @@ class PlanPreview:
     @property
     def shown_losses(self) -> tuple[PlannedLoss, ...]:
         """Return the losses to display: none for one host on the panel's machine."""
-        return self.host_losses if self.reachability or self.spec.hosts[1:] else ()
+        is_trivial = self.is_on_own_machine and not self.spec.hosts[1:]
+        return () if is_trivial else self.host_losses
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -194,13 +197,14 @@ def _build_preview(
         meeting_place=get_discovery_target(spec),
         discovery_url=spec.ticket.url,
         zone_lines=zone_lines(build_zone(spec)) if spec.ticket.domain else (),
-        reachability=translate(describe_reachability(spec, candidates)),
+        reachability=translate(describe_access(spec, candidates)),
         host_losses=_losses(spec, candidates),
         tls=spec.has_certificates,
         tls_note=translate(
             describe_tls(spec, has_supplied_ca=bool(request.ca_certificate))
         ),
         server_names=spec.server_names,
+        is_on_own_machine=not any(candidates[name].machine for name in spec.hosts),
     )
 
 

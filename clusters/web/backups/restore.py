@@ -48,7 +48,12 @@ _WHEN = {
 # Each goal, and the `what` and `where` that stand for it in links.
 _GOALS = {"keys": ("keys", "same"), "back": ("all", "same"), "copy": ("all", "new")}
 # The goal of each form, by the value of its button.
-_WAYS = {"keys": "keys", "in_place": "back", "new": "copy"}
+_WAYS = {
+    "keys": "keys",
+    "in_place": "back",
+    "new": "copy",
+    restore_as_new.PREVIEW: "copy",
+}
 _MAX_CHOICES = 100
 
 
@@ -63,7 +68,7 @@ def verify(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 @requires(actions.restore_in_place)
 def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     """Show or submit the restore of a snapshot, as a new cluster or in place."""
-    if request.method != "POST":
+    if not restore_as_new.is_submission(request):
         return _render_form(request, snapshot_id)
     data = request.POST
     try:
@@ -76,7 +81,7 @@ def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
                 accept=data.getlist("accept"),
             )
         else:
-            name, options = restore_as_new.read_form(request)
+            name, options = restore_as_new.read_form(request, get_snapshot(snapshot_id))
             operation = actions.restore_as_new(
                 get_actor(request), snapshot_id, name, **options
             )

@@ -1,9 +1,9 @@
 """The form that restores a snapshot as a new cluster."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
-from django.http import HttpRequest
+from django.http import HttpRequest, QueryDict
 from django.utils.translation import gettext as _
 
 from clusters import queries
@@ -12,11 +12,14 @@ from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.etcd.options import OPTIONS, OTHER_FIELD, OTHER_OPTIONS
 from clusters.core.etcd.other_flags import REFUSED
 from clusters.core.hosts.default_host import with_default_host
+from clusters.core.network.urls import is_loopback
 from clusters.core.provisioning.fields import CLUSTER_FIELDS
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest, HostCandidate
+from clusters.core.spec import ANY_ADDRESS
 from clusters.core.text import say
 from clusters.forms import OPTION_FIELDS, option_texts, request_fields
+from clusters.models import Snapshot
 from clusters.queries.backups.restore_preview import successor_notes
 from clusters.queries.backups.restore_request import default_request
 from clusters.queries.backups.restore_tls import (
@@ -27,11 +30,22 @@ from clusters.queries.backups.restore_tls import (
 )
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.provisioning.previews import ClusterEvaluation
 from clusters.queries.texts import translate
 from clusters.web.option_forms import PREFIX, BaseOptionsForm
+from clusters.web.provisioning.tls_default import OFF, SHOWN_DEFAULT, with_tls_default
+from clusters.web.provisioning.who_connects import (
+    ADDRESS,
+    WhoConnects,
+    find_open_address,
+    read_who_connects,
+    who_connects_fields,
+)
 
 _PORTS = ("client_ports", "peer_ports")
 _FIELDS = ("name", "version", "size", *_PORTS)
+# The value of the button that only shows the form again.
+PREVIEW = "preview"
 
 
 class RestoreForm(BaseOptionsForm):
@@ -40,6 +54,7 @@ class RestoreForm(BaseOptionsForm):
     def __init__(self, values: Mapping[str, Any]) -> None:
         super().__init__(values)
         self.fields.update(request_fields({n: CLUSTER_FIELDS[n] for n in _FIELDS}))
+        self.fields.update(who_connects_fields())
         self.fields["version"].help_text = _("The snapshot's etcd version or newer.")
         for name in _PORTS:
             self.fields[name].help_text = _(
@@ -61,7 +76,7 @@ class RestoreForm(BaseOptionsForm):
             options |= dict.fromkeys([*OTHER_OPTIONS, *REFUSED]) | values[OTHER_FIELD]
         tls = {
             # A checkbox that is not shown keeps the default.
-            "tls": "tls" in self.data if "tls_shown" in self.data else None,
+            "tls": bool(self.data.get("tls")) if "tls_shown" in self.data else None,
             "new_cas": "new_cas" in self.data,
         }
         return RestoreSettings.from_values({**values, "options": options, **tls})
@@ -74,16 +89,32 @@ class RestoreForm(BaseOptionsForm):
 def handled_fields(request: HttpRequest) -> tuple[str, ...]:
     """Return the fields whose errors this form shows, if it was the one submitted."""
     names = (*OPTION_FIELDS, *OTHER_OPTIONS, *REFUSED)
-    return (*_FIELDS, *(PREFIX + n for n in names)) if _was_sent(request) else ()
+    own = (*_FIELDS, ADDRESS, *(PREFIX + name for name in names))
+    return own if _was_sent(request) else ()
 
 
-def read_form(request: HttpRequest) -> tuple[str, dict[str, Any]]:
-    """Return the new cluster's name, and the other arguments of the action."""
-    form = RestoreForm(request.POST)
+def is_submission(request: HttpRequest) -> bool:
+    """Return whether the request asks for a restore, and not for a preview."""
+    return request.method == "POST" and request.POST.get("way") != PREVIEW
+
+
+def read_form(request: HttpRequest, row: Snapshot | None) -> tuple[str, dict[str, Any]]:
+    """Return the new cluster's name, and the other arguments of the action.
+
+    `row` is the snapshot that provides the defaults. Without one, the action refuses.
+    """
+    data = request.POST
+    if row:
+        default, candidates = default_request(row.pk), host_candidates()
+        who = _read_who_connects(request, default, candidates)
+        if who.problems:
+            raise SpecError(who.problems)
+        data = _with_defaults(request, who, default)
+    form = RestoreForm(data)
     if not form.is_valid():
         text = say("Correct the marked fields.")
         raise SpecError([Problem(field="", code="invalid", text=text)])
-    lists = {name: request.POST.getlist(name) for name in ("hosts", "accept")}
+    lists = {name: data.getlist(name) for name in ("hosts", "accept")}
     return form.cleaned_data["name"], {**lists, "settings": form.settings()}
 
 
@@ -95,6 +126,7 @@ def form_context(
 ) -> dict[str, Any]:
     """Return the form with the snapshot's defaults, or as submitted with errors."""
     default, row = default_request(snapshot.id), get_snapshot(snapshot.id)
+    environment = queries.load_environment()
     quota = raised_quota(default.options, snapshot.size)
     options = {**default.options, **({QUOTA: quota} if quota else {})}
     values: dict[str, Any] = {
@@ -103,29 +135,100 @@ def form_context(
         "size": default.size,
         **{PREFIX + name: text for name, text in option_texts(options).items()},
     }
+    who = _read_who_connects(request, default, environment.offers)
+    data = _with_defaults(request, who, default)
+    form = RestoreForm(values | data.dict())
+    found = _evaluate(form, default, who, environment)
+    problems = (
+        *(
+            error.problems
+            if isinstance(error, SpecError) and _was_sent(request)
+            else ()
+        ),
+        *who.problems,
+        *(p for p in (*found.problems, *found.warnings) if p.field == ADDRESS),
+    )
+    _add_errors(form, problems, data.getlist("accept"))
+    warnings = {problem.code: False for problem in known}
+    warnings |= {problem.code: False for problem in problems if problem.can_accept}
+    warnings |= dict.fromkeys(data.getlist("accept"), True)
     notes = successor_notes(row, snapshot.cluster)
-    context: dict[str, Any] = {
+    return {
+        "form": form,
         "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
         "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
-        "hosts": _host_choices(request, default),
-        "tls": _tls_choices(request, snapshot),
+        "hosts": _host_choices(who, environment.offers),
+        "who": who,
+        "reachability": found.plan.reachability if found.plan else "",
+        "tls": _tls_choices(data, snapshot),
         "notes": [(p.code, translate(p.text)) for p in notes],
+        "raised_quota": None if _was_sent(request) else quota,
+        "warnings": list(warnings.items()),
     }
-    warnings = {problem.code: False for problem in known}
-    if not _was_sent(request):
-        context |= {"raised_quota": quota, "warnings": list(warnings.items())}
-        return {**context, "form": RestoreForm(values)}
-    form = RestoreForm(values | request.POST.dict())
-    problems = error.problems if isinstance(error, SpecError) else ()
+
+
+def _add_errors(
+    form: RestoreForm, problems: Iterable[Problem], accepted: Collection[str]
+) -> None:
     for problem in problems:
-        if field := form.field_of(problem):
-            form.add_error(field, translate(problem.text))
-    warnings |= {problem.code: False for problem in problems if problem.can_accept}
-    warnings |= dict.fromkeys(request.POST.getlist("accept"), True)
-    return {**context, "form": form, "warnings": list(warnings.items())}
+        field, message = form.field_of(problem), translate(problem.text)
+        is_new = message not in form.errors.get(field, ())
+        if field and is_new and not (problem.can_accept and problem.code in accepted):
+            form.add_error(field, message)
 
 
-def _tls_choices(request: HttpRequest, snapshot: queries.SnapshotRow) -> dict[str, Any]:
+def _read_who_connects(
+    request: HttpRequest,
+    default: ClusterRequest,
+    candidates: Mapping[str, HostCandidate],
+) -> WhoConnects:
+    """On other hosts, the old cluster's own address gives way to theirs."""
+    data = request.POST if _was_sent(request) else QueryDict()
+    names = data.getlist("hosts") or with_default_host(default, candidates).hosts
+    hosts = [candidates[name] for name in names if name in candidates]
+    address = default.bind_address
+    is_specific = address != ANY_ADDRESS and not is_loopback(address)
+    if is_specific and set(names) != set(default.hosts):
+        address = find_open_address(hosts) or address
+    return read_who_connects(data, hosts, default=address)
+
+
+def _with_defaults(
+    request: HttpRequest, who: WhoConnects, default: ClusterRequest
+) -> QueryDict:
+    """Return the form data. TLS is the snapshot's, or on once the user opens it."""
+    data = request.POST
+    if not _was_sent(request):
+        data = QueryDict(f"{SHOWN_DEFAULT}={OFF}&tls_shown=1")
+    is_opened = who.is_remote and bool(who.chosen or who.entered)
+    return with_tls_default(
+        who.fill_in(data),
+        default=default.tls or is_opened,
+        keeps_on=is_submission(request),
+    )
+
+
+def _evaluate(
+    form: RestoreForm,
+    default: ClusterRequest,
+    who: WhoConnects,
+    environment: queries.ProvisioningEnvironment,
+) -> ClusterEvaluation:
+    """Plan the cluster as far as it decides who can connect."""
+    if not form.is_valid() or who.problems:
+        return ClusterEvaluation()
+    settings = form.settings()
+    request = ClusterRequest(
+        name=form.cleaned_data["name"],
+        size=settings.size or default.size,
+        hosts=tuple(host.name for host in who.hosts),
+        bind_address=who.address,
+        tls=default.tls if settings.tls is None else settings.tls,
+    )
+    return queries.evaluate_cluster(request, environment)
+
+
+def _tls_choices(data: QueryDict, snapshot: queries.SnapshotRow) -> dict[str, Any]:
     """Return the CAs that the new cluster gets, and what the user may change."""
     row = get_snapshot(snapshot.id)
     tls = default_tls(row, "")
@@ -134,20 +237,18 @@ def _tls_choices(request: HttpRequest, snapshot: queries.SnapshotRow) -> dict[st
         "note": translate(tls.reason),
         "password_note": translate(PASSWORD_NEEDED) if needs_password(row) else "",
         "is_optional": snapshot.uploaded or not has_tls,
-        "is_on": "tls" in request.POST if _was_sent(request) else has_tls,
+        "is_on": bool(data.get("tls")),
+        "shown_default": data.get(SHOWN_DEFAULT, ""),
         "keeps_cas": tls.cas == RestoredCas.SAME,
-        "new_cas": "new_cas" in request.POST,
+        "new_cas": "new_cas" in data,
     }
 
 
 def _host_choices(
-    request: HttpRequest, default: ClusterRequest
+    who: WhoConnects, candidates: Mapping[str, HostCandidate]
 ) -> list[tuple[HostCandidate, bool]]:
     """Return the hosts to offer, each with whether it is chosen."""
-    candidates = host_candidates()
-    chosen = with_default_host(default, candidates).hosts
-    if _was_sent(request):
-        chosen = tuple(request.POST.getlist("hosts")) or chosen
+    chosen = {host.name for host in who.hosts}
     return [
         (host, name in chosen)
         for name, host in sorted(candidates.items())

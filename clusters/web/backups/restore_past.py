@@ -75,7 +75,7 @@ def restore(request: HttpRequest, name: str) -> HttpResponse:
     if request.method != "POST" and is_incomplete:
         return render(request, "snapshots/restore.html", context)
     try:
-        if request.method == "POST":
+        if restore_as_new.is_submission(request):
             return redirect("operation", operation_id=_submit(request, name).pk)
     except (SpecError, ConflictError) as error:
         failure = error
@@ -116,7 +116,8 @@ def _submit(request: HttpRequest, name: str) -> Operation:
             raise_revision=data.get("raise_revision") == "on",
             accept=accept,
         )
-    new_name, options = restore_as_new.read_form(request)
+    source = get_snapshot(moment.snapshot) if moment.snapshot else None
+    new_name, options = restore_as_new.read_form(request, source)
     return restore_past_as_new(actor, name, moment, new_name, **options)
 
 

@@ -15,12 +15,18 @@ from clusters import actions, queries
 from clusters.core.compose.decoding import decode
 from clusters.core.compose.importer import SEVERAL_CLUSTERS
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
+from clusters.core.hosts.default_host import choose_default_host
 from clusters.queries.compose.import_preview import ImportView
 from clusters.queries.compose.yaml_io import MAX_COMPOSE_SIZE, MAX_FILE_BYTES
 from clusters.queries.hosts.candidates import default_host
 from clusters.web.compose.import_forms import KEEP, ImportForm
 from clusters.web.parameters import text_param
 from clusters.web.provisioning.plan_form import BaseProposal, Blocker, plan_differences
+from clusters.web.provisioning.who_connects import (
+    ANSWER,
+    WhoConnects,
+    read_who_connects,
+)
 from clusters.web.responses import (
     INVALID,
     error_context,
@@ -35,6 +41,7 @@ class ImportProposal(BaseProposal):
     """The import form, the result of reading the file, and the plan."""
 
     form: ImportForm
+    who: WhoConnects
     view: ImportView | None = None
 
     @property
@@ -139,11 +146,20 @@ def _evaluate(data: QueryDict) -> ImportProposal:
     form = ImportForm(data)
     form.is_valid()
     environment = queries.load_environment()
-    proposal = ImportProposal(form=form, hosts=environment.hosts)
+    offers = environment.offers
+    name = data.get("host") or choose_default_host(offers.values())
+    hosts = [offers[name]] if name in offers else []
+    who = read_who_connects(data, hosts)
+    proposal = ImportProposal(form=form, hosts=environment.hosts, who=who)
     if not form.has_file:
         return proposal
-    view = proposal.view = form.read(environment)
-    form.add_problems(view.problems)
+    view = form.read(environment)
+    if view.request is not None:  # the file's address is the default
+        who = read_who_connects(data, hosts, default=view.request.bind_address)
+        if who.address != who.default:
+            view = form.read(environment, who.address)
+    proposal.view, proposal.who = view, who
+    form.add_problems((*view.problems, *who.problems))
     if view.request is not None:
         accept = (*view.request.accept, *form.accepted)
         proposal.evaluate(replace(view.request, accept=accept), environment)
@@ -155,7 +171,11 @@ def _handle_create(request: HttpRequest, data: QueryDict) -> HttpResponse:
     if proposal.view is None:
         proposal.form.add_error("compose", _("Paste a Compose file or choose one."))
         return _render_form(request, proposal, status=INVALID)
-    if proposal.lost_env_file:
+    if (
+        proposal.lost_env_file
+        or proposal.who.problems
+        or ANSWER in proposal.form.errors
+    ):
         return _render_form(request, proposal, status=INVALID)
     actor = get_actor(request, text_param(request.POST, "key"))
     try:

@@ -13,6 +13,7 @@ from clusters.queries import ProvisioningEnvironment
 from clusters.queries.compose.import_preview import ImportView, read_import
 from clusters.queries.texts import translate
 from clusters.web.fields import MultipleValueField
+from clusters.web.provisioning.who_connects import ADDRESS, ANSWER, who_connects_fields
 
 KEEP = TokenChoice.KEEP.value
 
@@ -58,6 +59,7 @@ class ImportForm(forms.Form):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
+        self.fields.update(who_connects_fields())
         for name, field in self.fields.items():
             field.widget.attrs["aria-describedby"] = f"notes-{name} help-{name}"
 
@@ -78,7 +80,9 @@ class ImportForm(forms.Form):
         """Return the settings that were filled in."""
         return tuple(n for n in self.fields if self.is_setting(n) and self.data.get(n))
 
-    def read(self, environment: ProvisioningEnvironment) -> ImportView:
+    def read(
+        self, environment: ProvisioningEnvironment, bind_address: str = ""
+    ) -> ImportView:
         cleaned = defaultdict(str, self.cleaned_data)
         return read_import(
             self.data.get("compose", ""),
@@ -88,6 +92,7 @@ class ImportForm(forms.Form):
             discovery=cleaned["discovery"] or KEEP,
             env_file=self.data.get("env_file", ""),
             service=cleaned["service"],
+            bind_address=bind_address,
             accept=self.accepted,
             environment=environment,
         )
@@ -107,6 +112,5 @@ class ImportForm(forms.Form):
     @property
     def static_note_fields(self) -> list[forms.BoundField]:
         """Return the fields whose notes are outside the re-rendered fragments."""
-        return [
-            field for field in self if field.name not in {"accept", "discovery", "host"}
-        ]
+        rerendered = {"accept", "discovery", "host", ANSWER, ADDRESS}
+        return [field for field in self if field.name not in rerendered]

@@ -78,8 +78,9 @@ def render_steps(
 
 
 def _target_context(source: Cluster | None, target: Cluster, shown: Context) -> Context:
-    commands = client_commands(queries.cluster_page(target.name))
-    context = {"target": target.name, "commands": commands}
+    page = queries.cluster_page(target.name)
+    context = {"target": target.name, "commands": client_commands(page)}
+    context["reachability"] = page.reachability
     if source:
         is_switched = shown["step"] == AFTERWARDS
         context |= summarize_pair(source.name, target.name, is_switched=is_switched)

@@ -43,14 +43,14 @@ from clusters.web.migration_links import (
 )
 from clusters.web.parameters import text_param
 from clusters.web.provisioning.discovery_section import non_empty_values
-from clusters.web.provisioning.forms import ClusterForm
 from clusters.web.provisioning.plan_form import plan_differences, request_digest
 from clusters.web.provisioning.proposals import (
     Proposal,
+    bind_form,
     evaluate_form,
     initial_form_data,
 )
-from clusters.web.provisioning.tls_default import with_tls_default
+from clusters.web.provisioning.who_connects import SHOWN_DEFAULTS
 from clusters.web.responses import (
     INVALID,
     error_context,
@@ -160,7 +160,7 @@ def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedir
     data["tls"] = proposal.form.data.get("tls", "")
     data["ca_certificate"] = extract_certificates(data.get("ca_certificate", ""))
     data.pop("ca_key", None)  # never in a URL
-    values = non_empty_values(data, [*proposal.form.fields, SOURCE])
+    values = non_empty_values(data, [*proposal.form.fields, *SHOWN_DEFAULTS, SOURCE])
     query = urlencode({**values, "making": operation_id}, doseq=True)
     return HttpResponseRedirect(f"{reverse('cluster_create')}?{query}#discovery")
 
@@ -202,8 +202,7 @@ def _store_without_tls_problem(address: str) -> Problem:
 
 
 def _handle_create(request: HttpRequest) -> HttpResponse:
-    data = with_tls_default(request.POST, host_candidates(), keeps_on=True)
-    form = ClusterForm(data)
+    form, _who = bind_form(request.POST, host_candidates(), keeps_on=True)
     if not form.is_valid():
         return _render_form(request, evaluate_form(request.POST), status=INVALID)
     cluster_request = form.to_request()

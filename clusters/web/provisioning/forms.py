@@ -15,7 +15,7 @@ from clusters.core.provisioning.fields import (
     with_field_defaults,
 )
 from clusters.core.request import ClusterRequest
-from clusters.core.spec import LOOPBACK, BootstrapMode
+from clusters.core.spec import BootstrapMode
 from clusters.forms import entered_options, request_fields
 from clusters.queries.texts import translate
 from clusters.web.fields import MultipleValueField
@@ -25,17 +25,19 @@ from clusters.web.provisioning.discovery_fields import (
     discovery_fields,
     discovery_request,
 )
+from clusters.web.provisioning.who_connects import ADDRESS, ANSWER, who_connects_fields
 
 # These are hidden and ignored while TLS is off.
 _TLS_SETTINGS = ("server_names", *CA_FIELDS)
 # The fields that are always visible; the rest are in a collapsed section.
-_BASIC_FIELDS = frozenset({"name", "size", "hosts", "accept", "tls", *_TLS_SETTINGS})
+_BASIC_FIELDS = frozenset(
+    {"name", "size", "hosts", ANSWER, ADDRESS, "accept", "tls", *_TLS_SETTINGS}
+)
 PRESELECTED = {f"options.{name}": value for name, value in PRESELECTED_OPTIONS.items()}
 PRESELECTED["auto_defragment"] = "on"
 _INITIAL_VALUES = {
     **PRESELECTED,
     "bootstrap": BootstrapMode.STATIC.value,
-    "bind_address": LOOPBACK,
 }
 
 
@@ -45,6 +47,7 @@ class ClusterForm(BaseOptionsForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self.fields.update(request_fields(CLUSTER_FIELDS))
+        self.fields.update(who_connects_fields())
         self.fields["auto_defragment"].widget.attrs["value"] = "on"
         self.fields["size"].required = True
         self.fields["size"].error_messages["required"] = _("Choose a size.")
@@ -94,6 +97,8 @@ class ClusterForm(BaseOptionsForm):
         """Return the fields whose notes are outside the re-rendered fragments."""
         rerendered = {
             "hosts",
+            ANSWER,
+            ADDRESS,
             "accept",
             "bootstrap",
             "discovery.store",

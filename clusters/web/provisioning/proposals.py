@@ -27,6 +27,7 @@ from clusters.web.provisioning.version_choices import (
     VersionChoices,
     build_version_choices,
 )
+from clusters.web.provisioning.who_connects import WhoConnects, read_who_connects
 
 DEFAULT_SIZE = 3
 _MAX_LENGTH = 40
@@ -41,6 +42,7 @@ class Proposal(BaseProposal):
     versions: VersionChoices
     meeting: DiscoverySection
     candidates: Mapping[str, HostCandidate]
+    who: WhoConnects
 
     @property
     def remote_hosts(self) -> frozenset[str]:
@@ -126,12 +128,26 @@ def initial_form_data(params: QueryDict) -> QueryDict:
     return data
 
 
+def bind_form(
+    data: QueryDict, candidates: Mapping[str, HostCandidate], *, keeps_on: bool = False
+) -> tuple[ClusterForm, WhoConnects]:
+    """Return the validated form, with the address and TLS that suit who connects."""
+    hosts = [candidates[name] for name in data.getlist("hosts") if name in candidates]
+    who = read_who_connects(data, hosts, network=data.get("network", "").strip())
+    is_exposed = who.is_remote or spans_machines(hosts)
+    form = ClusterForm(
+        with_tls_default(who.fill_in(data), default=is_exposed, keeps_on=keeps_on)
+    )
+    form.is_valid()
+    form.add_problems(who.problems)
+    return form, who
+
+
 def evaluate_form(data: QueryDict) -> Proposal:
     """Validate the form data and preview its plan."""
     environment = queries.load_environment()
     chosen = tuple(data.getlist("hosts"))
-    form = ClusterForm(with_tls_default(data, environment.offers))
-    form.is_valid()
+    form, who = bind_form(data, environment.offers)
     request = form.to_request()
     chosen_hosts = [host for host in environment.hosts if host.name in chosen]
     proposal = Proposal(
@@ -143,6 +159,7 @@ def evaluate_form(data: QueryDict) -> Proposal:
             request, data, [environment.offers[host.name] for host in chosen_hosts]
         ),
         candidates=environment.offers,
+        who=who,
     )
     proposal.evaluate(request, environment)
     proposal.check = _find_check(proposal.plan, text_param(data, "check"))

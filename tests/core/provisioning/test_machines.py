@@ -6,11 +6,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from clusters.core.clients.locations import describe_access
 from clusters.core.hosts.default_host import choose_default_host
 from clusters.core.hosts.failure_domains import domain_losses
 from clusters.core.hosts.publishing import new_member_address
 from clusters.core.hosts.spread import choose_host, spread_members
-from clusters.core.provisioning.reachability import describe_reachability
 from clusters.core.provisioning.validation import request_problems
 from clusters.core.spec import HostKind
 from tests.builders import host_candidate, host_candidates, machine, request, spec
@@ -176,7 +176,5 @@ def test_process_hosts_of_different_workers_cannot_share_a_cluster():
 
 def test_a_plan_says_who_reaches_a_cluster_on_the_loopback_of_an_ssh_host():
     host = machine(1, HostKind.SYSTEMD, uses_ssh=True)
-    text = str(describe_reachability(spec(host), {"m1": host}))
-    assert "127.0.0.1 of m1: only programs on that machine can connect" in text
-    assert text.endswith("set the bind address to 10.0.0.1.")
-    assert not describe_reachability(spec(), host_candidates())
+    text = str(describe_access(spec(host), {"m1": host}))
+    assert text == "Only programs on m1 can connect."

@@ -181,7 +181,7 @@ def settings_open(page):
         {"bootstrap": "dns_srv", "discovery.domain": "etcd.example.com"},
         {"options.heartbeat_interval": "200"},
         {"client_ports": "one"},
-        {"bind_address": "0.0.0.0"},  # warning not accepted yet
+        {"version": "3.5.1"},  # warning not accepted yet
     ],
 )
 def test_settings_are_closed_until_one_is_filled_in_or_wrong(visitor, docker, given):

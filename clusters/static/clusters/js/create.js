@@ -1,6 +1,7 @@
 // Forms with a live plan: updates the plan on input, then runs the host checks.
 
 import { fetchFragment } from "./connection.js";
+import "./defaults.js";
 import { apply } from "./fragments.js";
 import { followLinks, focusProblem, markInvalid } from "./problems.js";
 
@@ -35,6 +36,7 @@ async function preview() {
     if (!mine.signal.aborted) schedule(QUIET); // retry: the displayed plan is stale
     return;
   }
+  if (sent !== changes) return; // it would undo later input, whose preview is scheduled
   apply(html);
   previewedChanges = sent;
   markInvalid();
@@ -133,12 +135,6 @@ function selectHosts({ target }) {
   typed();
 }
 
-// Once the user has set the TLS switch, it no longer follows the hosts.
-function keepTlsChoice({ target }) {
-  if (target.id === "id_tls") document.getElementById("tls-default")?.remove();
-}
-
-form.addEventListener("input", keepTlsChoice);
 form.addEventListener("input", keepOneKind);
 form.addEventListener("click", selectHosts);
 form.addEventListener("input", typed);
