@@ -23,7 +23,11 @@ class ProvisioningCommand(OperationStartCommand):
     def print_success(self, progress: OperationProgress) -> None:
         page = queries.cluster_page(progress.cluster)
         self.print_line(f"{page.name}: {progress.explanation}")
-        for line in (page.reachability, *finish_lines(page), *member_table(page.members)):
+        for line in (
+            page.reachability,
+            *finish_lines(page),
+            *member_table(page.members),
+        ):
             self.print_line(line)
         self.print_line(member_list_for_terminal(page, self.terminal.search_path()))
 
