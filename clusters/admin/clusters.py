@@ -52,6 +52,7 @@ _CREATE_FIELDSETS = (
                 "cluster_token",
                 "member_names",
                 "member_aliases",
+                "advertised_hosts",
                 "client_ports",
                 "peer_ports",
                 "image",

@@ -142,6 +142,8 @@ class HostFacts:
     identifies the engine or machine regardless of its address. `address` is the
     detected IPv4 address at which other machines reach it. `host_key` and
     `jump_host_key` are the fingerprints that its SSH servers presented.
+    `loopback_id` identifies the interface of its ports on 127.0.0.1, as described in
+    `clusters.loopback`. It is "" if the check cannot tell, and None if it did not try.
     """
 
     usable: bool
@@ -155,6 +157,7 @@ class HostFacts:
     clock_ahead: float | None = None
     processors: int | None = None
     address: str = ""
+    loopback_id: str | None = None
     architecture: str = ""
     host_key: str = ""
     jump_host_key: str = ""

@@ -14,6 +14,7 @@ from clusters.core.spec import LOOPBACK, HostKind
 _LISTS = (
     "hosts",
     "member_names",
+    "advertised_hosts",
     "client_ports",
     "peer_ports",
     "accept",
@@ -86,6 +87,8 @@ class ClusterRequest:
     serves: str = ""
     volume: str = ""
     member_aliases: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    # One per member, or none: see `MemberSpec.advertised_host`.
+    advertised_hosts: tuple[str, ...] = ()
     snapshot: str = ""
     # The revision to restore, if it is not the snapshot's; see `Choice.as_request`.
     point: Mapping[str, Any] = field(default_factory=dict)
@@ -109,6 +112,7 @@ class ClusterRequest:
             del values["preferred_ports"]
         optional = (
             "member_aliases",
+            "advertised_hosts",
             "memory",
             "cpus",
             "labels",

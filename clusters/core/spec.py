@@ -364,7 +364,7 @@ class ClusterSpec:
 
     def advertises_container(self, member: MemberSpec) -> bool:
         """Return whether its `advertised_host` is a name on the members' network."""
-        names = self.instance(member), *member.aliases
+        names = member.name, self.instance(member), *member.aliases
         return self.capabilities.networks and member.advertised_host in names
 
     def published_client(self, member: MemberSpec) -> Endpoint:

@@ -3,6 +3,7 @@
 import ipaddress
 import math
 import os
+import re
 import socket
 import threading
 import time
@@ -11,6 +12,8 @@ from pathlib import Path
 import psutil
 
 _ROUTES = Path("/proc/net/route")
+# The usual names of network cards, unlike those of bridges and tunnels.
+_PHYSICAL = re.compile(r"en|eth|wl|bond")
 _CACHE_SECONDS = 60.0
 _LOOKUP_SECONDS = 2.0
 
@@ -51,21 +54,28 @@ _names: dict[tuple[int, str], _Name] = {}
 
 
 def local_address(routes: Path = _ROUTES) -> str:
-    """Return this machine's address on its default route; "" if it has none."""
+    """Return this machine's address on its default route, or else its only one.
+
+    The result is "" if that leaves no address, or a choice.
+    """
     try:
         rows = [line.split() for line in routes.read_text().splitlines()[1:]]
     except OSError:  # not on Linux
-        return ""
+        rows = []
     # The columns: interface, destination, gateway, flags, references, use, metric, mask
     defaults = sorted((int(row[6]), row[0]) for row in rows if row[7] == "00000000")
-    interfaces = psutil.net_if_addrs()
-    addresses = (
-        entry.address
-        for _metric, name in defaults
-        for entry in interfaces.get(name, ())
-        if entry.family == socket.AF_INET
-    )
-    return next(filter(is_external, addresses), "")
+    addresses = {
+        name: [
+            entry.address
+            for entry in entries
+            if entry.family == socket.AF_INET and is_external(entry.address)
+        ]
+        for name, entries in psutil.net_if_addrs().items()
+    }
+    if routed := [a for _metric, name in defaults for a in addresses.get(name, ())]:
+        return routed[0]
+    found = [a for name in addresses if _PHYSICAL.match(name) for a in addresses[name]]
+    return found[0] if len(found) == 1 else ""
 
 
 def resolve(host: str) -> tuple[str, ...]:

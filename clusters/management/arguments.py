@@ -42,7 +42,7 @@ _REPEATED = (
 # The sections of `--help` below the everyday options, with their request fields.
 _GROUPS = {
     gettext_noop("names and addresses"): (
-        *("cluster_token", "member_names", "member_aliases"),
+        *("cluster_token", "member_names", "member_aliases", "advertised_hosts"),
         *("client_ports", "peer_ports", "bind_address"),
     ),
     gettext_noop("with --tls"): ("server_names", "ca_certificate", "ca_key"),

@@ -24,6 +24,7 @@ MAX_LIST_ITEMS = 1000
 # of a key, a path, a label or an option's value.
 _LISTS = (
     *("--host", "--hosts", "--to", "--cluster", "--member", "--member-name"),
+    "--advertised-host",
     *("--client-port", "--peer-port", "--server-name", "--name-server", "--address"),
     *("--state", "--accept"),
 )

@@ -12,6 +12,7 @@ from itertools import takewhile
 from typing import Any
 from urllib.parse import urlsplit
 
+from etcdpanel.etcdctl.endpoints import choose_endpoints, without_cluster_flag
 from etcdpanel.etcdctl.files import create_process_files
 from etcdpanel.etcdctl.program import find_etcdctl
 from etcdpanel.help_page import get_translator
@@ -44,14 +45,20 @@ def main(args: Sequence[str], url: str | None = None) -> int:
     if answer.returncode:
         return answer.returncode
     access = json.loads(answer.stdout)
-    is_filled_in = not find_flags(arguments) & _ENDPOINT_FLAGS
-    if is_filled_in and (endpoint := _find_misleading_endpoint(access, url)):
-        sys.stderr.write(
-            f"On this machine, {endpoint} may be another etcd than {options.name}.\n"
-            "Forward a member's port with ssh -L, and pass --endpoints.\n"
+    if find_flags(arguments) & _ENDPOINT_FLAGS:
+        return _execute(access, arguments, ())
+    panel = select_target(url, _ACCESS_COMMAND)
+    is_panel_here = panel is None or is_loopback(urlsplit(panel.url).hostname)
+    endpoints = choose_endpoints(access, is_panel_here=is_panel_here)
+    if not endpoints:
+        refusal = access.get("refusal") or (
+            f"On this machine, the endpoints may be another etcd than {options.name}.\n"
+            "Forward a member's port with ssh -L, and pass --endpoints."
         )
+        sys.stderr.write(f"{refusal}\n")
         return BAD_INPUT
-    return _execute(access, arguments)
+    arguments = without_cluster_flag(arguments, access, endpoints)
+    return _execute(access, arguments, endpoints)
 
 
 def split_arguments(args: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
@@ -68,22 +75,9 @@ def find_flags(arguments: Sequence[str]) -> set[str]:
     return {word[2:].partition("=")[0] for word in words if word.startswith("--")}
 
 
-def _find_misleading_endpoint(access: Mapping[str, Any], url: str | None) -> str:
-    """Return a loopback endpoint without TLS, if the panel is on another machine.
-
-    With TLS, etcdctl itself refuses an etcd of another cluster.
-    """
-    panel = select_target(url, _ACCESS_COMMAND)
-    if panel is None or is_loopback(urlsplit(panel.url).hostname):
-        return ""
-    for endpoint in access["endpoints"]:
-        parts = urlsplit(endpoint)
-        if parts.scheme == "http" and is_loopback(parts.hostname):
-            return str(endpoint)
-    return ""
-
-
-def _execute(access: Mapping[str, Any], arguments: Sequence[str]) -> int:
+def _execute(
+    access: Mapping[str, Any], arguments: Sequence[str], endpoints: Sequence[str]
+) -> int:
     _ = get_translator()
     program = find_etcdctl(access["version"])
     if program is None:
@@ -100,9 +94,10 @@ def _execute(access: Mapping[str, Any], arguments: Sequence[str]) -> int:
     files = {k: text for k, text in contents.items() if text and k not in given}
     flags = {name: str(path) for name, path in create_process_files(files).items()}
     notes = [client.get("note")] if "user" not in given else []
-    if not given & _ENDPOINT_FLAGS:
-        flags["endpoints"] = ",".join(access["endpoints"])
-        notes.append(access["note"])
+    if endpoints:
+        flags["endpoints"] = ",".join(endpoints)
+        if not access.get("loopback_ids"):  # nothing shows that they work from here
+            notes.append(access["note"])
     if sys.stderr.isatty():
         sys.stderr.writelines(f"etcdpanel: {note}\n" for note in notes if note)
     sys.stderr.flush()

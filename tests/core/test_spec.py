@@ -64,7 +64,7 @@ def test_containers_reach_one_another_by_name_and_processes_by_port():
     inside, outside = spec(), spec(process_host())
     first = inside.members[0]
     assert inside.peer_url(first) == "http://etcd1:2380"
-    assert inside.client_url(first) == "http://etcd1:2379"
+    assert inside.client_url(first) == "http://a-etcd1:2379"
     first = outside.members[0]
     assert outside.peer_url(first) == "http://127.0.0.1:23801"
     assert outside.client_url(first) == "http://127.0.0.1:23791"

@@ -2,12 +2,16 @@
 
 import json
 import os
+import socket
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
+import psutil
 import pytest
 
+from clusters.loopback import get_loopback_id
 from etcdpanel.etcdctl import main as etcdctl
 from etcdpanel.etcdctl.main import find_flags, split_arguments
 from etcdpanel.etcdctl.program import find_etcdctl
@@ -31,27 +35,82 @@ def test_everything_after_the_name_belongs_to_etcdctl():
     assert find_flags(rest) == {"cert", "key"}
 
 
+LOCAL, REMOTE = "http://127.0.0.1:1", "http://member.invalid:1"
+HERE, ELSEWHERE = get_loopback_id(), "boot/net:[1]@other"
+
+
+@pytest.fixture
+def run(monkeypatch, tmp_path):
+    """Run the command on a panel's answer; return what etcdctl gets, or None."""
+
+    def run(access, *arguments, panel="panel.invalid"):  # nothing connects to it
+        monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+        monkeypatch.setenv("ETCDPANEL_URL", f"https://{panel}")
+        monkeypatch.setenv("ETCDPANEL_TOKEN", "token")
+        answer, calls = subprocess.CompletedProcess([], 0, json.dumps(access)), []
+        monkeypatch.setattr(etcdctl, "capture_command", lambda *_: answer)
+        monkeypatch.setattr(etcdctl, "_execute", lambda _, *call: calls.append(call))
+        code = etcdctl.main(["shop", *arguments])
+        assert code == (None if calls else 2)
+        return [*calls[0][1], *calls[0][0]] if calls else None
+
+    return run
+
+
 @pytest.mark.parametrize(
-    ("panel", "endpoint", "flags", "is_refused"),
+    ("ids", "endpoint", "remote", "expected"),
     [
-        ("panel.invalid", "http://127.0.0.1:1", [], True),
-        ("panel.invalid", "http://127.0.0.1:1", ["--endpoints=127.0.0.1:2"], False),
-        ("panel.invalid", "https://127.0.0.1:1", [], False),
-        ("panel.invalid", "http://member.invalid:1", [], False),
-        ("localhost", "http://127.0.0.1:1", [], False),
+        ([HERE], LOCAL, [REMOTE], [LOCAL]),
+        ([ELSEWHERE], LOCAL, [REMOTE], [REMOTE]),
+        ([ELSEWHERE], LOCAL, [], None),
+        ([ELSEWHERE], "https://localhost:1", [], None),
+        ([ELSEWHERE], "http://[::1]:1", [], None),
+        ([HERE, ELSEWHERE], LOCAL, [], None),
+        ([""], LOCAL, [], None),
+        ([], REMOTE, [REMOTE], [REMOTE]),
     ],
 )
-def test_loopback_endpoints_of_another_machine_are_not_filled_in(
-    monkeypatch, tmp_path, panel, endpoint, flags, is_refused
+def test_loopback_is_dialed_only_on_the_members_machine(
+    run, ids, endpoint, remote, expected
 ):
-    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
-    monkeypatch.setenv("ETCDPANEL_URL", f"https://{panel}")  # nothing connects to it
-    monkeypatch.setenv("ETCDPANEL_TOKEN", "token")
-    answer = subprocess.CompletedProcess([], 0, json.dumps({"endpoints": [endpoint]}))
-    monkeypatch.setattr(etcdctl, "capture_command", lambda *_: answer)
-    monkeypatch.setattr(etcdctl, "_execute", lambda *_: 0)
+    access = {"endpoints": [endpoint], "loopback_ids": ids, "remote_endpoints": remote}
 
-    assert etcdctl.main(["shop", *flags, "del", "a"]) == (2 if is_refused else 0)
+    assert run(access, panel="localhost") == expected
+    assert run(access, "--endpoints=a:1") == ["--endpoints=a:1"]
+
+
+def test_an_address_that_both_machines_have_is_not_dialed(run, monkeypatch):
+    bridge = SimpleNamespace(family=socket.AF_INET, address="10.0.0.1")
+    monkeypatch.setattr(psutil, "net_if_addrs", lambda: {"docker0": [bridge]})
+    access = {"endpoints": ["http://10.0.0.1:1"]}
+
+    assert run(access | {"loopback_ids": [ELSEWHERE]}) is None
+    assert run(access | {"loopback_ids": [ELSEWHERE, HERE]}) == access["endpoints"]
+
+
+@pytest.mark.parametrize(
+    ("panel", "endpoint", "note", "is_refused"),
+    [
+        ("panel.invalid", LOCAL, "", True),
+        ("panel.invalid", REMOTE, "", False),
+        ("localhost", LOCAL, "", False),
+        ("localhost", LOCAL, "through m1", True),
+    ],
+)
+def test_an_earlier_panel_does_not_identify_machines(
+    run, panel, endpoint, note, is_refused
+):
+    found = run({"endpoints": [endpoint], "note": note}, panel=panel)
+
+    assert found == (None if is_refused else [endpoint])
+
+
+def test_etcdctl_follows_no_advertised_url_that_may_lead_elsewhere(run):
+    access = {"endpoints": [REMOTE], "loopback_ids": []}
+    line = ["defrag", "--cluster"]
+
+    assert run(access | {"advertised_urls": [LOCAL]}, *line) == [REMOTE, "defrag"]
+    assert run(access | {"advertised_urls": [REMOTE]}, *line) == [REMOTE, *line]
 
 
 def write_program(folder, content="#!/bin/sh\n"):

@@ -4,14 +4,18 @@ A member's name, such as etcd1, is the same in most clusters. A client on the ne
 of two clusters could follow it to the wrong one.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 
-from clusters.core.network.urls import is_loopback
+from clusters.core.errors import SpecError, field_problem
+from clusters.core.network.urls import is_ipv4, is_loopback, parse_url
 from clusters.core.request import HostCandidate
-from clusters.core.spec import ANY_ADDRESS, ClusterSpec, MemberSpec
+from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, MemberSpec
+from clusters.core.text import quote, say
 
 _MAX_LABEL_LENGTH = 63
+_FIELD, _INVALID = "advertised_hosts", "advertised_host_invalid"
 
 
 def with_advertised_hosts(
@@ -55,14 +59,53 @@ def inherit_advertised_host(
     return choose_advertised_host(spec, member, machines)
 
 
-def can_advertise(spec: ClusterSpec, member: MemberSpec, host: str) -> bool:
-    """Return whether the member is known by this name, or listens at this address."""
-    if spec.advertises_container(replace(member, advertised_host=host)):
+def with_requested_hosts(spec: ClusterSpec, hosts: Sequence[str]) -> ClusterSpec:
+    """Return the definition with one given host per member; SpecError if one is wrong.
+
+    Members on several machines always advertise the addresses of those.
+    """
+    if len(hosts) != len(spec.members):
+        text = say(
+            "Hosts: {count}, members: {size}. Enter one host per member.",
+            count=len(hosts),
+            size=len(spec.members),
+        )
+        raise SpecError([field_problem(_FIELD, _INVALID, text)])
+    members = map(partial(_with_requested_host, spec), spec.members, hosts)
+    return spec if spec.is_published else replace(spec, members=tuple(members))
+
+
+def _with_requested_host(
+    spec: ClusterSpec, member: MemberSpec, host: str
+) -> MemberSpec:
+    if host.lower() == spec.host_name(member):
+        return replace(member, advertised_host="")
+    names = (member.name, spec.instance(member), *member.aliases)
+    for name in names if spec.capabilities.networks else ():
+        if name.lower() == host.lower():
+            return replace(member, advertised_host=name)
+    if not listens_at(spec.bind_address, host):
+        text = say(
+            "{name} cannot advertise “{host}”. Use a name of its container, or the "
+            "address to which its ports are bound ({address}).",
+            name=member.name,
+            host=quote(host, 80),
+            address=spec.bind_address,
+        )
+        raise SpecError([field_problem(_FIELD, _INVALID, text)])
+    return replace(member, advertised_host=host.lower())
+
+
+def listens_at(bind_address: str, host: str) -> bool:
+    """Return whether a host name or address can lead to ports on the bind address."""
+    url = parse_url(f"http://{host}:1")
+    if url is None or url.host != host.lower():
+        return False
+    if bind_address in {ANY_ADDRESS, url.host}:
         return True
-    bound = spec.bind_address_of(member)
-    if host == "localhost":
-        return bound == ANY_ADDRESS or is_loopback(bound)
-    return host != ANY_ADDRESS and bound in {host, ANY_ADDRESS}
+    if url.host == "localhost":
+        return bind_address == LOOPBACK
+    return not (is_loopback(bind_address) or is_ipv4(host))
 
 
 def find_network_address(

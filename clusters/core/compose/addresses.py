@@ -1,12 +1,17 @@
 """Member URLs and aliases after an import, compared with those in the file."""
 
+import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
+from clusters.core.clients.advertising import listens_at
 from clusters.core.compose.bootstrap import BootstrapSettings
 from clusters.core.compose.cluster_settings import Ports
 from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.peers import Peer, read_peers, urls_of
+from clusters.core.etcd.access import Endpoint
 from clusters.core.names import instance_name
+from clusters.core.network.urls import is_loopback
 from clusters.core.provisioning.aliases import MAX_ALIASES, get_default_names, is_alias
 from clusters.core.spec import (
     ANY_ADDRESS,
@@ -18,6 +23,8 @@ from clusters.core.spec import (
 from clusters.core.text import Text, say
 
 Bodies = Mapping[str, Mapping[str, object]]
+_ADVERTISED = "advertise_client_urls"
+_PORT = re.compile(r"[0-9]{1,5}")
 
 
 def note_addresses(
@@ -26,10 +33,7 @@ def note_addresses(
     ports: Ports,
     notes: ImportNotes,
 ) -> None:
-    """Note where the peer and client URLs will differ from the file's.
-
-    Member IDs derive from peer URLs, and client URLs are advertised to clients.
-    """
+    """Note where the peer URLs, from which member IDs derive, will differ."""
     for index, peer in enumerate(members):
         service = peer.service
         host = host_name(peer, bootstrap)
@@ -42,15 +46,74 @@ def note_addresses(
             )
             url = _url(host, PEER_PORT, ports, _port_at(ports.peer, index), notes)
             _note_peer_url(service.name, [*old], url, notes)
-        old = urls_of(service, "advertise_client_urls")
-        url = _url(host, CLIENT_PORT, ports, _port_at(ports.client, index), notes)
-        if old and old != [str(url)]:
+
+
+def read_advertised_hosts(
+    members: Sequence[Peer],
+    bootstrap: BootstrapSettings,
+    ports: Ports,
+    *,
+    clusters: Sequence[str],
+    aliases: Mapping[str, Sequence[str]],
+    notes: ImportNotes,
+) -> tuple[str, ...]:
+    """Return the hosts of the file's client URLs if all still lead to their members.
+
+    Otherwise return none, and the members advertise what those of a new cluster do.
+    See `read_aliases` for `clusters`; an exported address is that cluster's too.
+    """
+    cluster, *exported = clusters
+    kept: list[Endpoint] = []
+    for index, peer in enumerate(members):
+        own = peer.name, host_name(peer, bootstrap), instance_name(cluster, peer.name)
+        names = {name.lower() for name in (*own, *aliases.get(peer.name, ()))}
+        urls = [_split(url) for url in urls_of(peer.service, _ADVERTISED)]
+        by_name = [
+            replace(url, port=CLIENT_PORT)
+            for url in urls
+            if notes.capabilities.networks and url.host.lower() in names
+        ]
+        by_address = [
+            url
+            for url in urls
+            if not exported
+            and url.host not in {*names, *peer.service.names}
+            and 0 < url.port == _port_at(ports.client, index)
+            and listens_at(ports.bind_address, url.host)
+        ]
+        kept += [*by_name, *by_address][:1]
+    is_kept = len(kept) == len(members)
+    for index, peer in enumerate(members):
+        new = (
+            f"{notes.scheme}://{kept[index].address}"
+            if is_kept
+            else _default_url(peer, index, cluster, ports, notes)
+        )
+        old = urls_of(peer.service, _ADVERTISED)
+        if old and old != [str(new)] and not exported:
             text = say(
                 "Members advertise {url} to clients, not {old}.",
-                url=url,
+                url=new,
                 old=quote_value(old),
             )
-            notes.note_changed(service.name, "--advertise-client-urls", text)
+            notes.note_changed(peer.service.name, "--advertise-client-urls", text)
+    return tuple(url.host for url in kept) if is_kept else ()
+
+
+def _split(url: str) -> Endpoint:
+    """Return the host and port of a URL in the file; the port is 0 if it has none."""
+    host, _, port = url.rpartition("://")[2].partition(":")
+    return Endpoint(host=host, port=int(port) if _PORT.fullmatch(port) else 0)
+
+
+def _default_url(
+    peer: Peer, index: int, cluster: str, ports: Ports, notes: ImportNotes
+) -> Text | str:
+    if ports.bind_address == ANY_ADDRESS:
+        return say("the address of their machine")
+    if notes.capabilities.networks and is_loopback(ports.bind_address):
+        return f"{notes.scheme}://{instance_name(cluster, peer.name)}:{CLIENT_PORT}"
+    return _published_url(ports, _port_at(ports.client, index), notes)
 
 
 def host_name(peer: Peer, bootstrap: BootstrapSettings) -> str:
@@ -63,20 +126,25 @@ def host_name(peer: Peer, bootstrap: BootstrapSettings) -> str:
 def read_aliases(
     members: Sequence[Peer],
     bootstrap: BootstrapSettings,
-    cluster: str,
+    clusters: Sequence[str],
     bodies: Bodies,
     notes: ImportNotes,
 ) -> dict[str, tuple[str, ...]]:
-    """Return each member's additional host names from the file."""
+    """Return each member's additional host names from the file.
+
+    `clusters` are the new cluster and the one that was exported, if any. The names of
+    that one's containers must not lead to its copy.
+    """
     if not notes.capabilities.networks:
         return {}
     found = {}
     for peer in members:
         service = peer.service
-        own = {peer.name, host_name(peer, bootstrap), instance_name(cluster, peer.name)}
+        containers = (instance_name(cluster, peer.name) for cluster in clusters)
+        own = {peer.name, host_name(peer, bootstrap), *containers}
         written = {*service.names, *_link_aliases(service.name, bodies)}
         known = sorted(name for name in written if name.lower() not in own)
-        others = get_default_names((p.name for p in members if p != peer), cluster)
+        others = get_default_names((p.name for p in members if p != peer), clusters[0])
         taken = [name for name in known if name.lower() in others]
         free = (name for name in known if name.lower() not in others)
         aliases = [name for name in free if is_alias(name)][:MAX_ALIASES]
@@ -138,6 +206,10 @@ def _url(
     """Return a member's URL: by name in a container, by address for a process."""
     if notes.capabilities.networks:
         return f"{notes.scheme}://{host}:{inside}"
+    return _published_url(ports, published, notes)
+
+
+def _published_url(ports: Ports, published: int, notes: ImportNotes) -> Text | str:
     address = LOOPBACK if ports.bind_address == ANY_ADDRESS else ports.bind_address
     if published:
         return f"{notes.scheme}://{address}:{published}"

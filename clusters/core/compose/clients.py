@@ -151,12 +151,11 @@ class ClientServices:
         return text, True
 
     def _reachable_name(self, reference: MemberReference) -> str:
-        """Return the name the client uses if it is still an alias, else the
-        member's.
-        """
-        aliases = self.request.member_aliases.get(reference.peer.name, ())
-        has_alias = reference.name.lower() in {alias.lower() for alias in aliases}
-        return reference.name if has_alias else reference.peer.name
+        """Return the name that the client uses if that stays, else the container's."""
+        member = reference.peer.name
+        names = member, *self.request.member_aliases.get(member, ())
+        stays = reference.name.lower() in {name.lower() for name in names}
+        return reference.name if stays else instance_name(self.request.name, member)
 
     def _published_url(self, peer: Peer) -> Text | str:
         """Return the URL at which the host reaches the member."""

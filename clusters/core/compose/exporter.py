@@ -74,10 +74,12 @@ def _network_keys(container: Container) -> dict[str, Any]:
     """Return the networking keys; a former process uses the host's network."""
     if not container.network:
         return {"network_mode": "host"}
+    # Compose gives the container another name than the one that clients use.
+    aliases = list(dict.fromkeys([*container.aliases, container.name]))
     address = {"ipv4_address": container.address} if container.address else {}
     return {
         "hostname": container.hostname,
-        "networks": {NETWORK: {"aliases": list(container.aliases), **address}},
+        "networks": {NETWORK: {"aliases": aliases, **address}},
         **({"dns": list(container.name_servers)} if container.name_servers else {}),
         "ports": [
             f"{container.bind_address}:{published}:{inside}"

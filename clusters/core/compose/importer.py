@@ -4,7 +4,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
-from clusters.core.compose.addresses import note_addresses, read_aliases
+from clusters.core.compose.addresses import (
+    note_addresses,
+    read_advertised_hosts,
+    read_aliases,
+)
 from clusters.core.compose.bootstrap import (
     BootstrapSettings,
     exclude_stores,
@@ -297,7 +301,17 @@ class _Importer:
         reference = members[0].service.image.reference
         image = get_requested_image(metadata, reference, release.version)
         is_store = metadata is not None and bool(metadata.serves) and len(members) == 1
-        aliases = read_aliases(members, bootstrap, self.name, bodies, self.notes)
+        exported = (str(self.document.get("name")),) if metadata else ()
+        clusters = (self.name, *exported)
+        aliases = read_aliases(members, bootstrap, clusters, bodies, self.notes)
+        advertised = read_advertised_hosts(
+            members,
+            bootstrap,
+            ports,
+            clusters=clusters,
+            aliases=aliases,
+            notes=self.notes,
+        )
         limits = shared_limits(
             {peer.service.name: peer.service.limits for peer in members}, self.notes
         )
@@ -323,6 +337,7 @@ class _Importer:
             serves=metadata.serves if metadata and is_store else "",
             volume=metadata.volume if metadata and is_store else "",
             member_aliases={} if is_store else aliases,
+            advertised_hosts=() if is_store else advertised,
             tls=self.notes.has_tls and not is_store,
             server_names=metadata.server_names
             if metadata and self.notes.has_tls

@@ -153,13 +153,11 @@ def relocate_members(relocation: Relocation) -> ClusterSpec:
 
 def _with_current_hosts(relocation: Relocation, spec: ClusterSpec) -> ClusterSpec:
     """Keep members from advertising the address of a machine that they have left."""
-    before = relocation.spec
+    before, machines = relocation.spec, relocation.candidates
     if (spec.hosts, spec.bind_address) == (before.hosts, before.bind_address):
         return spec
     members = tuple(
-        replace(
-            m, advertised_host=choose_advertised_host(spec, m, relocation.candidates)
-        )
+        replace(m, advertised_host=choose_advertised_host(spec, m, machines))
         if m.advertised_host and not spec.advertises_container(m)
         else m
         for m in spec.members

@@ -2,7 +2,10 @@
 
 from collections.abc import Mapping, Sequence
 
-from clusters.core.clients.advertising import with_advertised_hosts
+from clusters.core.clients.advertising import (
+    with_advertised_hosts,
+    with_requested_hosts,
+)
 from clusters.core.discovery.builder import (
     build_discovery_config,
     default_port_pair,
@@ -102,6 +105,8 @@ def build_validated_spec(
         tls=INITIAL_TLS if request.tls else NO_TLS,
         server_names=normalize_server_names(request.server_names),
     )
+    if request.advertised_hosts:
+        return with_requested_hosts(spec, request.advertised_hosts)
     return with_advertised_hosts(spec, candidates)
 
 

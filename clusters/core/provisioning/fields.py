@@ -251,6 +251,17 @@ CLUSTER_FIELDS = _table(
         metavar="MEMBER=NAME",
     ),
     RequestField(
+        name="advertised_hosts",
+        label=say("Advertised hosts"),
+        help=say(
+            "One per member: the host of the client URL that it advertises. Default: "
+            "its container's name, or the address of its machine if it listens there."
+        ),
+        kind=FieldKind.TEXTS,
+        argument="--advertised-host",
+        metavar="HOST",
+    ),
+    RequestField(
         name="client_ports",
         label=say("Client ports"),
         help=_PORTS_HELP,

@@ -30,6 +30,7 @@ FIXED = frozenset(
     {
         *("bootstrap", "extra_members", "cluster_token", "bind_address", "network"),
         *("member_names", "member_aliases", "client_ports", "peer_ports", "discovery"),
+        "advertised_hosts",
     }
 )
 DEFAULT_SCHEDULE = {
@@ -188,6 +189,9 @@ def _pair_nested(
     for name, value in wanted.get("member_aliases", {}).items():
         yield f"member_aliases.{name}", aliases.get(name), value
     yield from _pair_members(spec, wanted)
+    advertised = [spec.advertised_client(member).host for member in spec.members]
+    if (hosts := wanted.get("advertised_hosts")) and {*hosts}.isdisjoint(advertised):
+        yield "advertised_hosts", advertised, hosts
 
 
 def _pair_members(

@@ -19,6 +19,7 @@ from clusters.drivers.addresses import is_external, local_address, resolve
 from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.parsing import list_tags, normalize_repository
 from clusters.drivers.docker.registry_cache import RegistryCache
+from clusters.loopback import get_loopback_id
 
 # Some mirrors claim to have every tag.
 _MAX_PATCHES_AHEAD = 30
@@ -27,10 +28,13 @@ _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
 def collect_facts(
-    connection: Connection, repository: str, pullable: RegistryCache
+    connection: Connection,
+    repository: str,
+    pullable: RegistryCache,
+    runs_in_container: Callable[[], bool],
 ) -> HostFacts:
     """Return the host's facts; an error is reported in them, not raised."""
-    facts = _collect_engine_facts(connection, repository, pullable)
+    facts = _collect_engine_facts(connection, repository, pullable, runs_in_container)
     if connection.forwarded is None:
         return facts
     keys = connection.forwarded.ssh.fingerprints
@@ -38,7 +42,10 @@ def collect_facts(
 
 
 def _collect_engine_facts(
-    connection: Connection, repository: str, pullable: RegistryCache
+    connection: Connection,
+    repository: str,
+    pullable: RegistryCache,
+    runs_in_container: Callable[[], bool],
 ) -> HostFacts:
     try:
         with connection.use_client() as client:
@@ -48,7 +55,7 @@ def _collect_engine_facts(
             connection.check_identity(engine, connection.connect().engine)
             _require_linux(engine)
             tags = list_tags(client.images(name=normalize_repository(repository)))
-        address = _detect_address(connection, engine)
+        address, loopback_id = _locate_machine(connection, engine, runs_in_container)
         free, size = _disk_usage(connection, engine)
     except BackendError as error:
         return HostFacts(
@@ -68,6 +75,7 @@ def _collect_engine_facts(
         clock_ahead=_clock_ahead(engine, started_at, finished_at),
         processors=int(engine.get("NCPU") or 0) or None,
         address=address,
+        loopback_id=loopback_id,
         architecture=_ARCHITECTURES.get(machine, machine),
     )
 
@@ -83,16 +91,21 @@ def free_bytes(connection: Connection, volume: str) -> int | None:
     return _disk_usage(connection, engine)[0] if free is None else free
 
 
-def _detect_address(connection: Connection, engine: Mapping[str, Any]) -> str:
-    """Return the address at which other machines probably reach the engine's."""
+def _locate_machine(
+    connection: Connection,
+    engine: Mapping[str, Any],
+    runs_in_container: Callable[[], bool],
+) -> tuple[str, str]:
+    """Return the probable address of the engine's machine, and its loopback ID."""
     if connection.forwarded is not None:
-        return connection.forwarded.detect_address()
+        return connection.forwarded.detect_address(), connection.forwarded.loopback_id
     connected = connection.connect()
-    if connected.is_local:
-        return local_address()
+    if connected.is_local:  # a container sees only its own interfaces
+        return ("", "") if runs_in_container() else (local_address(), get_loopback_id())
     host = urlsplit(connected.engine.url).hostname
     in_swarm = str((engine.get("Swarm") or {}).get("NodeAddr") or "")
-    return next(filter(is_external, (*(resolve(host) if host else ()), in_swarm)), "")
+    addresses = (*(resolve(host) if host else ()), in_swarm)
+    return next(filter(is_external, addresses), ""), ""
 
 
 def _clock_ahead(

@@ -52,7 +52,9 @@ class DockerInspector:
         self._in_container: bool | None = None
 
     def facts(self) -> HostFacts:
-        return facts.collect_facts(self._engine, self._repository, self._pullable)
+        return facts.collect_facts(
+            self._engine, self._repository, self._pullable, self._runs_in_container
+        )
 
     def find_image(self, reference: str) -> ObservedImage | None:
         with self._engine.use_client() as client:

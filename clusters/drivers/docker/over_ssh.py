@@ -35,6 +35,7 @@ class ForwardedEngine:
         path = unquote(urlsplit(ssh.access.address).path)
         self._socket = path if path.strip("/") else DEFAULT_SOCKET
         self._address, self._detected_at = "", -math.inf
+        self.loopback_id = ""  # read together with the address
 
     def open(self) -> Path:
         """Log in if needed, and return the local socket that leads to the engine."""
@@ -56,6 +57,7 @@ class ForwardedEngine:
         if time.monotonic() - self._detected_at > _ADDRESS_SECONDS:
             try:
                 self._address = self.ssh.detect_address()
+                self.loopback_id = self.ssh.detect_loopback_id()
             except BackendError:
                 if not self._address:
                     raise

@@ -32,6 +32,7 @@ from clusters.core.observed import (
 )
 from clusters.core.text import say
 from clusters.disk import free_disk_space, translate_os_errors
+from clusters.drivers.addresses import local_address
 from clusters.drivers.base import (
     STOP_SECONDS,
     Files,
@@ -73,6 +74,7 @@ from clusters.drivers.restore_support import (
     verification_failed_error,
 )
 from clusters.etcd.wal import Position
+from clusters.loopback import get_loopback_id
 
 # No ETCD_ settings or LISTEN_ variables: etcd rejects a variable that a flag shadows.
 _INHERITED_VARIABLES = (
@@ -138,6 +140,8 @@ class ProcessDriver:
             disk_free=disk.free,
             disk_size=disk.total,
             clock_ahead=0.0,
+            address=local_address(),
+            loopback_id=get_loopback_id(),
         )
 
     # Read-only methods

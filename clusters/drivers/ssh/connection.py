@@ -22,6 +22,7 @@ from clusters.drivers.ssh.values import (
     Server,
     Target,
 )
+from clusters.loopback import LOOPBACK_ID_SCRIPT
 
 if TYPE_CHECKING:
     from clusters.drivers.ssh.client import Client
@@ -161,6 +162,15 @@ class SshConnection:
             # The user may forward sockets but not run commands.
             candidates = list(resolve(self.host))
         return next(filter(is_external, candidates), "")
+
+    def detect_loopback_id(self) -> str:
+        """Return the ID of the host's loopback interface; "" if it does not tell."""
+        try:
+            return self.run(LOOPBACK_ID_SCRIPT, timeout=10).text.strip()[:200]
+        except BackendError as error:
+            if error.code != "ssh_failed":
+                raise
+            return ""
 
     def renew_login(self) -> None:
         """Log in again at the next call, unless the last login was just now.

@@ -84,7 +84,7 @@ class HostCheck:
         self._releases = releases
         self._cleaned_at = -math.inf
         self._cleaned_boot = ""
-        self._address = ""
+        self._address = self._loopback_id = ""
 
     def run(self) -> HostFacts:
         """Return the facts; an error is reported in them, not raised."""
@@ -106,6 +106,7 @@ class HostCheck:
         systemd = self._check_systemd(output)
         if self._clean_up():
             self._address = self._shell.ssh.detect_address()
+            self._loopback_id = self._shell.ssh.detect_loopback_id()
         installed = parse_installed(output)
         self._releases.keep_cached(installed)
         versions = self._releases.available(installed, "etcd")
@@ -125,6 +126,7 @@ class HostCheck:
             clock_ahead=round(clock - min(max(clock, started_at), finished_at), 3),
             processors=int(output.one("processors")),
             address=self._address,
+            loopback_id=self._loopback_id,
             architecture=installed.platform.architecture,
         )
 

@@ -44,6 +44,8 @@ def observe_host(
     with network_call():
         facts = replace(driver.facts(), repository=wiring.repository_of(host))
         listing = lister(driver, ANY_INSTALLATION) if facts.usable else None
+    if HostKind(host.kind).capabilities.local and wiring.may_run_in_container():
+        facts = replace(facts, address="")  # other machines cannot reach a container's
     if not _if_unchanged(host).exists():
         return facts
     facts = _store_identity(host, facts)
@@ -118,5 +120,6 @@ def _with_last_address(host: Host, facts: HostFacts) -> HostFacts:
     return replace(
         facts,
         address=facts.address or previous.facts.get("address", ""),
+        loopback_id=previous.facts.get("loopback_id"),
         architecture=facts.architecture or previous.facts.get("architecture", ""),
     )

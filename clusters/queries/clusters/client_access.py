@@ -1,12 +1,20 @@
 """What a client needs to reach a cluster, without any credentials."""
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
+from urllib.parse import urlsplit
 
-from clusters.core.text import say
+from clusters.core.clients.locations import describe_machine
+from clusters.core.network.urls import is_loopback
+from clusters.core.request import HostCandidate
+from clusters.core.text import Text, say
+from clusters.loopback import get_loopback_id, is_earlier_boot
 from clusters.models.credentials import LoginLostError
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.detail import ClusterPage, cluster_page
+from clusters.queries.clusters.locations import ClientLocations, load_machines
+from clusters.queries.hosts.candidates import build_host_candidates
 from clusters.queries.texts import translate
 from clusters.queries.tls.client_certificates import ca_bundle
 
@@ -19,6 +27,10 @@ class ClientAccess:
 
     `needs_certificate` means that clients need one from the panel's CA. `note` says
     where the endpoints work, if only on certain machines.
+
+    `loopback_ids` identify the members' machines, with "" for an unknown one; see
+    `clusters.loopback`. On any other, `remote_endpoints` replace those on loopback, and
+    `refusal` says what to do if there are none.
     """
 
     endpoints: tuple[str, ...]
@@ -26,20 +38,100 @@ class ClientAccess:
     ca: str
     needs_certificate: bool
     note: str
+    loopback_ids: tuple[str, ...]
+    remote_endpoints: tuple[str, ...]
+    advertised_urls: tuple[str, ...]
+    refusal: str
 
 
 def client_access(name: str) -> ClientAccess:
     page = cluster_page(name)
-    endpoints = page.client_endpoints
-    has_tls = any(endpoint.scheme == "https" for endpoint in endpoints)
-    read_ca = ca_bundle if page.is_managed else _external_ca
+    if page.client_locations is None:
+        return _external_access(page)
+    return _managed_access(page, page.client_locations)
+
+
+def _managed_access(page: ClusterPage, locations: ClientLocations) -> ClientAccess:
+    cluster = find_cluster(page.name)
+    spec, machines = cluster.to_spec(cluster.members.all()), load_machines(cluster)
+    urls = locations.machine.urls or tuple(one.url for one in page.client_endpoints)
+    has_tls = _has_tls(urls)
+    refusal = [_explain_refusal(page.name, describe_machine(spec, machines))]
+    if command := page.from_containers.etcdctl:
+        text = say("In a member's container: {line}", line=command)
+        refusal.append(translate(text))
+    refusal.append(locations.remote.cure)
     return ClientAccess(
-        endpoints=tuple(endpoint.url for endpoint in endpoints),
+        endpoints=urls,
         version=page.version,
-        ca=read_ca(name) if has_tls else "",
-        needs_certificate=has_tls and page.is_managed,
-        note=_describe_location(page),
+        ca=ca_bundle(page.name) if has_tls else "",
+        needs_certificate=has_tls,
+        note=locations.machine.note if page.loopback_hosts else "",
+        loopback_ids=tuple(map(_get_loopback_id, machines.values())),
+        remote_endpoints=locations.remote.urls,
+        advertised_urls=tuple(map(spec.client_url, spec.voters)),
+        refusal="\n".join(filter(None, refusal)),
     )
+
+
+def _external_access(page: ClusterPage) -> ClientAccess:
+    urls = tuple(endpoint.url for endpoint in page.client_endpoints)
+    remote = tuple(url for url in urls if not _is_loopback_url(url))
+    via, note = find_cluster(page.name).external.via, ""
+    loopback_id = get_loopback_id()
+    if via is not None:
+        loopback_id = _get_loopback_id(build_host_candidates([via])[via.name])
+        note = translate(
+            say(
+                "The panel reaches these endpoints through {hosts}. From another "
+                "machine, forward a port with ssh -L and pass --endpoints.",
+                hosts=via.name,
+            )
+        )
+    machine = via.name if via else say("the panel's machine")
+    return ClientAccess(
+        endpoints=urls,
+        version=page.version,
+        ca=_external_ca(page.name) if _has_tls(urls) else "",
+        needs_certificate=False,
+        note=note,
+        # The machines behind its other addresses are not known.
+        loopback_ids=(loopback_id,) if remote != urls else (),
+        remote_endpoints=remote,
+        advertised_urls=(),
+        refusal=_explain_refusal(page.name, machine),
+    )
+
+
+def _explain_refusal(name: str, machine: Text | str) -> str:
+    text = say(
+        "Nothing was sent: the endpoints of {name} work only on {machine}. On this "
+        "machine or in this container, they may lead to another etcd. Run the command "
+        "there, or forward a member's port with ssh -L and pass --endpoints.",
+        name=name,
+        machine=machine,
+    )
+    return translate(text)
+
+
+def _get_loopback_id(host: HostCandidate) -> str:
+    """Return the ID from the host's last check.
+
+    On the panel's machine, members can outlive the panel, and so that check.
+    """
+    recorded, own = host.facts.loopback_id if host.facts else None, get_loopback_id()
+    if not host.machine and (recorded is None or is_earlier_boot(recorded, own)):
+        return own
+    return recorded or ""
+
+
+def _has_tls(urls: Iterable[str]) -> bool:
+    return any(url.startswith("https://") for url in urls)
+
+
+def _is_loopback_url(url: str) -> bool:
+    host = urlsplit(url).hostname or ""
+    return host == "::1" or is_loopback(host)
 
 
 def _external_ca(name: str) -> str:
@@ -49,15 +141,3 @@ def _external_ca(name: str) -> str:
     except LoginLostError:
         return ""
     return "".join(f"{block}\n" for block in _CERTIFICATE.findall(stored))
-
-
-def _describe_location(page: ClusterPage) -> str:
-    hosts = page.external.via if page.external else ", ".join(page.loopback_hosts)
-    if not hosts:
-        return ""
-    text = say(
-        "The panel reaches these endpoints through {hosts}. From another machine, "
-        "forward a port with ssh -L and pass --endpoints.",
-        hosts=hosts,
-    )
-    return translate(text)

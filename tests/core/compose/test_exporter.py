@@ -67,14 +67,14 @@ def test_service_has_the_members_command_ports_and_volume():
             "etcd1": {
                 "image": "quay.io/coreos/etcd:v3.6.17",
                 "hostname": "etcd1",
-                "networks": {"net": {"aliases": ["etcd1"]}},
+                "networks": {"net": {"aliases": ["etcd1", "a-etcd1"]}},
                 "ports": ["127.0.0.1:23791:2379", "127.0.0.1:23801:2380"],
                 "entrypoint": [],
                 "command": [
                     "/usr/local/bin/etcd",
                     "--name=etcd1",
                     "--listen-client-urls=http://0.0.0.0:2379",
-                    "--advertise-client-urls=http://etcd1:2379",
+                    "--advertise-client-urls=http://a-etcd1:2379",
                     "--listen-peer-urls=http://0.0.0.0:2380",
                     "--initial-advertise-peer-urls=http://etcd1:2380",
                     "--data-dir=/var/lib/etcd",
@@ -159,7 +159,9 @@ def test_srv_member_has_a_short_hostname_and_an_fqdn_alias():
     )
     service = export_compose(definition)["services"]["etcd1"]
     assert service["hostname"] == "etcd1"
-    assert service["networks"] == {"net": {"aliases": ["etcd1", "etcd1.example.test"]}}
+    assert service["networks"] == {
+        "net": {"aliases": ["etcd1", "etcd1.example.test", "a-etcd1"]}
+    }
     assert (
         "--initial-cluster=etcd1=http://etcd1.example.test:2380" in service["command"]
     )

@@ -399,10 +399,7 @@ def test_members_on_the_hosts_network_keep_their_ports():
         "a, b: network_mode | The cluster gets its own network instead of the host's "
         "network."
     )
-    assert (
-        "b: --advertise-client-urls | Members advertise http://b:2379 to clients, not "
-        "http://127.0.0.1:22379."
-    ) in format_lines(reading.changed)
+    assert request.advertised_hosts == ("127.0.0.1", "127.0.0.1")
 
 
 def test_every_contradiction_is_reported():
@@ -733,10 +730,6 @@ def test_service_names_become_member_aliases():
     )
     changed = format_lines(reading.changed)
     assert "store | n1 is now the name of another member." in changed
-    assert (
-        "store: --advertise-client-urls | Members advertise http://n0:2379 to "
-        "clients, not http://127.0.0.1:12379."
-    ) in changed
 
 
 @pytest.mark.parametrize(

@@ -42,7 +42,7 @@ def test_containers_are_made_with_their_network_and_volumes():
         "quay.io/coreos/etcd:v3.6.17",
         "--name=etcd1",
         "--listen-client-urls=http://0.0.0.0:2379",
-        "--advertise-client-urls=http://etcd1:2379",
+        "--advertise-client-urls=http://a-etcd1:2379",
         "--listen-peer-urls=http://0.0.0.0:2380",
         "--initial-advertise-peer-urls=http://etcd1:2380",
         "--data-dir=/var/lib/etcd",

@@ -16,7 +16,7 @@ def test_container_listens_on_all_addresses_and_advertises_its_name():
     assert flags(spec(client_ports=(1111, 1112, 1113))) == (
         "--name=etcd1",
         "--listen-client-urls=http://0.0.0.0:2379",
-        "--advertise-client-urls=http://etcd1:2379",
+        "--advertise-client-urls=http://a-etcd1:2379",
         "--listen-peer-urls=http://0.0.0.0:2380",
         "--initial-advertise-peer-urls=http://etcd1:2380",
         "--data-dir=/data",

@@ -1,0 +1,196 @@
+"""The endpoints for each client location, and the URLs that members advertise."""
+
+from dataclasses import replace
+
+import pytest
+
+from clusters.core.clients.locations import (
+    ClientLocation,
+    access_by_location,
+    widest_location,
+)
+from clusters.core.compose.exporter import export_compose
+from clusters.core.compose.importer import read_compose
+from clusters.core.errors import SpecError
+from clusters.core.members.allocation import allocate_members
+from clusters.core.members.relocation import Relocation, relocate_members
+from clusters.core.provisioning.builder import build_spec
+from clusters.core.spec import HostKind
+from clusters.core.tls.names import server_names
+from tests.builders import host_candidates, machine, process_host, spec
+
+pytestmark = pytest.mark.quick
+
+ENGINE, UNITS = machine(1), machine(1, HostKind.SYSTEMD)
+PROCESSES = replace(process_host(), address="10.0.0.1")
+ALL, OWN = "0.0.0.0", "10.0.0.1"
+LOOPBACK, NAME, ADDRESS = "127.0.0.1:23791", "a-etcd1:2379", "10.0.0.1:23791"
+
+
+def summarize(definition, *hosts):
+    """Return each location's first endpoint, with a * if auto-sync works there."""
+    access = access_by_location(definition, host_candidates(*hosts))
+    return [
+        one.endpoints[0].address + "*" * one.allows_auto_sync if one.endpoints else None
+        for one in map(access.get, ClientLocation)
+    ]
+
+
+def as_before_0_8(definition):
+    members = (replace(member, advertised_host="") for member in definition.members)
+    return replace(definition, members=tuple(members))
+
+
+@pytest.mark.parametrize(
+    ("host", "bind_address", "expected"),
+    [
+        (ENGINE, "127.0.0.1", [LOOPBACK, f"{NAME}*", None]),
+        (ENGINE, ALL, [f"{LOOPBACK}*", f"{NAME}*", f"{ADDRESS}*"]),
+        (ENGINE, OWN, [f"{ADDRESS}*", f"{NAME}*", f"{ADDRESS}*"]),
+        (UNITS, "127.0.0.1", [f"{LOOPBACK}*", f"{LOOPBACK}*", None]),
+        (UNITS, ALL, [f"{LOOPBACK}*", f"{ADDRESS}*", f"{ADDRESS}*"]),
+        (PROCESSES, ALL, [f"{LOOPBACK}*", f"{ADDRESS}*", f"{ADDRESS}*"]),
+        (PROCESSES, OWN, [f"{ADDRESS}*"] * 3),
+    ],
+)
+def test_a_new_cluster_has_endpoints_for_each_location(host, bind_address, expected):
+    definition = spec(host, bind_address=bind_address, tls=True)
+
+    assert summarize(definition, host) == expected
+    certified = server_names(definition, definition.members[0])
+    assert {one.partition(":")[0] for one in expected if one} <= {*certified}
+
+
+@pytest.mark.parametrize(
+    ("host", "expected"),
+    [
+        (ENGINE, [LOOPBACK, NAME, ADDRESS]),
+        (UNITS, [f"{LOOPBACK}*", ADDRESS, ADDRESS]),
+    ],
+)
+def test_an_earlier_cluster_keeps_its_urls_and_gets_no_auto_sync(host, expected):
+    new = spec(host, bind_address=ALL, tls=True)
+    earlier = as_before_0_8(new)
+
+    assert summarize(earlier, host) == expected
+    assert "advertised_host" not in earlier.as_json()["members"][0]
+    assert earlier.predicted_cluster_id() == new.predicted_cluster_id()
+
+
+def test_a_location_without_endpoints_has_a_reason_and_a_cure():
+    hosts = host_candidates(UNITS)
+    remote = access_by_location(spec(UNITS), hosts)[ClientLocation.REMOTE]
+    assert str(remote.reason) == "The members listen only on 127.0.0.1 of m1."
+    assert "etcdpanel cluster set a --bind-address 10.0.0.1" in str(remote.cure)
+
+    unknown = replace(UNITS, address="")
+    definition = spec(unknown, bind_address=ALL, tls=True)
+    remote = access_by_location(definition, {"m1": unknown})[ClientLocation.REMOTE]
+    assert (remote.endpoints, widest_location(definition)) == ((), "remote")
+    assert "etcdpanel host set m1 --advertise-address" in str(remote.cure)
+
+
+def test_loopback_ports_of_several_machines_are_not_handed_out():
+    hosts = machine(1), machine(2), machine(3)
+
+    assert summarize(spec(*hosts, network="overlay"), *hosts) == [
+        None,
+        f"{NAME}*",
+        None,
+    ]
+
+
+def test_a_port_of_another_program_is_left_out_and_ends_auto_sync():
+    access = access_by_location(spec(UNITS), host_candidates(UNITS), {"etcd1"})
+
+    assert [one.port for one in access["machine"].endpoints] == [23792, 23793]
+    assert not access["machine"].allows_auto_sync
+
+
+def test_a_container_name_that_dns_cannot_resolve_is_not_used():
+    definition = spec(ENGINE, name="c" * 40, size=1, member_names=("m" * 30,))
+    access = access_by_location(definition, host_candidates(ENGINE))["container"]
+
+    assert (access.urls, access.network) == ((f"http://{LOOPBACK}",), "host")
+
+
+@pytest.mark.parametrize(
+    ("definition", "url"),
+    [
+        (spec(ENGINE), "http://a-etcd4:2379"),
+        (as_before_0_8(spec(ENGINE)), "http://etcd4:2379"),
+        (spec(ENGINE, bind_address=ALL, tls=True), "https://10.0.0.1:23794"),
+    ],
+)
+def test_a_new_member_advertises_what_the_others_do(definition, url):
+    (member,) = allocate_members(definition, 1, host_candidates(ENGINE))
+
+    assert definition.client_url(member) == url
+
+
+def test_members_stop_advertising_a_machine_that_they_have_left():
+    relocation = Relocation(
+        spec=spec(ENGINE, bind_address=ALL, tls=True),
+        unreachable={"m1"},
+        candidates=host_candidates(ENGINE, machine(2)),
+        hosts=("m2",),
+        machines={"m1": "10.0.0.1", "m2": "10.0.0.2"},
+    )
+    moved = relocate_members(relocation)
+
+    assert {moved.advertised_client(m).host for m in moved.members} == {"10.0.0.2"}
+
+
+@pytest.mark.parametrize(
+    "hosts", [("10.0.0.9",), ("db.example.org",), ("a b",), (ALL,), ("etcd1", "etcd2")]
+)
+def test_a_host_that_cannot_lead_to_the_member_is_refused(hosts):
+    with pytest.raises(SpecError) as error:
+        spec(ENGINE, size=1, advertised_hosts=hosts)
+
+    assert [one.code for one in error.value.problems] == ["advertised_host_invalid"]
+
+
+def imported_url(document, name="b"):
+    request = read_compose(document, name=name, version="").request
+    accept = ("published_beyond_loopback",)
+    request = replace(request, hosts=("m1",), accept=accept)
+    definition = build_spec(request, host_candidates(ENGINE))
+    return definition.client_url(definition.members[0])
+
+
+@pytest.mark.parametrize(
+    ("advertised", "address", "expected"),
+    [
+        ("http://etcd:2379", "127.0.0.1", "http://etcd:2379"),
+        ("http://Store:2379", "127.0.0.1", "http://Store:2379"),
+        ("http://localhost:24141", "127.0.0.1", "http://localhost:24141"),
+        ("http://db.example.org:24141", OWN, "http://db.example.org:24141"),
+        ("http://10.0.0.1:24141", OWN, "http://10.0.0.1:24141"),
+        # Nothing would listen at these.
+        ("http://10.0.0.1:24141", "127.0.0.1", "http://b-etcd:2379"),
+        ("http://0.0.0.0:2379", "127.0.0.1", "http://b-etcd:2379"),
+    ],
+)
+def test_an_import_keeps_what_its_file_advertises(advertised, address, expected):
+    service = {
+        "image": "quay.io/coreos/etcd:v3.6.17",
+        "container_name": "Store",
+        "ports": [f"{address}:24141:2379"],
+        "environment": {
+            "ETCD_NAME": "etcd",
+            "ETCD_LISTEN_CLIENT_URLS": "http://0.0.0.0:2379",
+            "ETCD_ADVERTISE_CLIENT_URLS": advertised,
+        },
+    }
+
+    assert imported_url({"services": {"etcd": service}}) == expected
+
+
+def test_an_export_keeps_its_names_and_a_copy_of_it_does_not_take_them():
+    document = export_compose(spec(ENGINE))
+
+    assert "a-etcd1" in document["services"]["etcd1"]["networks"]["net"]["aliases"]
+    assert imported_url(document, "a") == "http://a-etcd1:2379"
+    assert imported_url(document, "b") == "http://b-etcd1:2379"
+    assert not read_compose(document, name="b", version="").request.member_aliases
