@@ -68,6 +68,11 @@ class Machine:
     def tcp_url(self) -> str:
         return f"tcp://{self.address}:{container.DOCKER_PORT}"
 
+    @property
+    def network_namespace(self) -> str:
+        """Return the path with which `nsenter --net` runs a local program there."""
+        return f"/proc/{self._pid()}/ns/net"
+
     def ssh_url(self, user: str = "admin") -> str:
         return f"ssh://{user}@{self.address}"
 
