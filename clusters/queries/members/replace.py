@@ -173,7 +173,8 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
         host_problems += (undecided_host_problem("host", [new.host]),)
     clients = load_client_facts(row.cluster, candidates)
     impact = find_client_impact("replace", spec, target, steps, clients)
-    is_refused = any(not each.can_accept for each in (*host_problems, *problems))
+    found = (*(replace(p, field="host") for p in host_problems), *problems)
+    is_refused = any(not each.can_accept for each in found)
     return Replacement(
         cluster=name,
         member=member,
@@ -182,7 +183,7 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
         is_lost=has_lost,
         continues=continues,
         ledger=tolerance,
-        problems=(*(replace(p, field="host") for p in host_problems), *problems),
+        problems=found,
         steps=tuple(map(planned_step, steps)),
         text=format_plan(steps),
         fingerprint=plan_fingerprint(row.cluster, tolerance, request),
