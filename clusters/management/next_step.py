@@ -31,7 +31,7 @@ def next_step_lines(page: ClusterPage) -> Iterator[str]:
     """Yield the next step, with its commands indented for copying."""
     action, manual = page.next_act, page.verdict.commands
     if action is None:
-        yield from (f"    {line}" for line in manual)
+        yield from _command_lines(page, manual)
         return
     yield _("Next step: %s") % action.words
     if action.does:
@@ -43,12 +43,18 @@ def next_step_lines(page: ClusterPage) -> Iterator[str]:
             yield _("With etcdctl:")
     elif action.offer == ActionKind.HOSTS:
         yield f"    etcdpanel host show {action.host}"
-    yield from (f"    {line}" for line in manual)
+    yield from _command_lines(page, manual)
     if action.request is None and page.leading_finding:
         yield from _outage_lines(page, page.leading_finding.remedies[0])
     if action.fallback_request is not None:
         yield action.fallback_words
         yield from _request_lines(action.fallback_request)
+
+
+def _command_lines(page: ClusterPage | None, commands: Sequence[str]) -> Iterator[str]:
+    if page and page.etcdctl_note and any("--endpoints=" in one for one in commands):
+        yield page.etcdctl_note
+    yield from (f"    {line}" for line in commands)
 
 
 def _request_lines(request: RequestView) -> Iterator[str]:
@@ -73,7 +79,7 @@ def further_remedy_lines(
     """Yield the remedies after a finding's first, with their commands."""
     for remedy in remedies[1:]:
         yield remedy.text
-        yield from (f"    {line}" for line in remedy.commands)
+        yield from _command_lines(page, remedy.commands)
         yield from _outage_lines(page, remedy) if page else ()
 
 

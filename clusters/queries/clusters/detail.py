@@ -15,6 +15,7 @@ from clusters.core.network.urls import is_loopback
 from clusters.core.plan.discovery import get_discovery_target
 from clusters.core.recommendations.action import OVERRIDING_ACTIONS
 from clusters.core.spec import ANY_ADDRESS, ClusterSpec, HostKind, OldData
+from clusters.core.text import say
 from clusters.core.tls.client_files import etcdctl_command
 from clusters.models import Cluster
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
@@ -42,7 +43,7 @@ from clusters.queries.recommendations.next_steps import (
     recommended_actions,
     with_next_step,
 )
-from clusters.queries.texts import translate_stored
+from clusters.queries.texts import translate, translate_stored
 
 _NO_ACCESS = ContainerAccess(network="", urls=(), aliases=(), compose="", etcdctl="")
 
@@ -132,6 +133,18 @@ class ClusterPage(ClusterRow):
     def reachability(self) -> str:
         """Say where clients can reach a managed cluster."""
         return self.client_locations.summary if self.client_locations else ""
+
+    @property
+    def etcdctl_note(self) -> str:
+        """Say where the etcdctl commands of any advice must run, if on an SSH host."""
+        if not self.loopback_hosts:
+            return ""
+        text = say(
+            "Run etcdctl on {hosts}. On another machine, its endpoints may lead to "
+            "another cluster.",
+            hosts=", ".join(self.loopback_hosts),
+        )
+        return translate(text)
 
     @property
     def can_maintain(self) -> bool:
