@@ -4,12 +4,14 @@ from dataclasses import dataclass, field
 
 from clusters.core.auth.applications import Application, Login, find_application
 from clusters.core.auth.state import AuthState
+from clusters.core.errors import field_error
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import issuing_generation
+from clusters.queries.authentication import is_auth_enabled, last_known_auth
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.clusters.connection_examples import Example
+from clusters.queries.clusters.connection_examples import Example, find_example
 from clusters.queries.clusters.credential_examples import application_examples
-from clusters.queries.clusters.detail import cluster_page
+from clusters.queries.clusters.detail import ClusterPage, cluster_page
 from clusters.queries.texts import translate
 from clusters.queries.tls.client_certificates import IssuedCertificate, certificate_list
 
@@ -49,11 +51,33 @@ def application_view(cluster_name: str, added: AddedApplication) -> ApplicationV
         login=application.login.value,
         example_key=application.example_key,
         is_enforced=is_enforced,
-        after_enabling="" if is_enforced else describe_enabling(cluster_name),
+        after_enabling=""
+        if is_enforced
+        else describe_enabling(cluster_name, application.name),
         password=added.password,
         certificate=added.certificate,
         examples=tuple(tab.with_notes(one) for tab in tabs for one in tab.examples),
     )
+
+
+def find_client_example(
+    cluster: ClusterPage, language: str, location: str, application: str = ""
+) -> Example:
+    """Return one of Connect's examples, or of the application with this name."""
+    if not application:
+        return find_example(cluster, language, location)
+    state, _seen_at = last_known_auth(cluster.name) or (AuthState(), None)
+    if not (found := existing_application(cluster.name, application.strip(), state)):
+        text = say(
+            "The panel knows no application named {name}: a user with only a role of "
+            "its name, which has one prefix.",
+            name=application,
+        )
+        raise field_error("application", "no_such_application", text)
+    is_enforced = is_auth_enabled(cluster.name)
+    among = application_examples(cluster, found, is_enforced=is_enforced)
+    first = next((example.key for example in among.languages), "")
+    return find_example(cluster, language or first, location, among)
 
 
 def existing_application(
@@ -74,13 +98,16 @@ def issues_certificates(cluster_name: str) -> bool:
     return issuing_generation(cluster.to_spec(cluster.members.all())) is not None
 
 
-def describe_enabling(cluster_name: str) -> str:
+def describe_enabling(cluster_name: str, application: str) -> str:
     """Say what enabling authentication means for an application's examples."""
     text = say("The examples keep working when you enable it.")
     if not issues_certificates(cluster_name):
         text = say(
             "Until it is on, Python, Java and Node.js cannot log in, so their examples "
-            "use no password. Afterwards they are refused: take their new examples "
-            "from Users and roles. The other examples keep working."
+            "use no password, and stop working when you enable it. The other examples "
+            "keep working. The application's page then has examples with a login, and "
+            "so does: {show}",
+            show=f"etcdpanel cluster show {cluster_name} --application {application} "
+            "--language python",
         )
     return translate(text)

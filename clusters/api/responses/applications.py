@@ -1,4 +1,4 @@
-"""Response serializers for a new application."""
+"""Response serializers for example clients and new applications."""
 
 from clusters.api.responses.base import Answer
 from clusters.api.responses.certificates import IssuedCertificateAnswer
@@ -7,16 +7,12 @@ from clusters.queries.applications import ApplicationView
 from clusters.queries.clusters.connection_examples import Example
 
 
-@derived_from(Example, exclude=("uses_gateway",))
-class ApplicationExampleAnswer(Answer):
-    """Commands or code that write and read a key under the prefix."""
+@derived_from(Example, exclude={"uses_gateway"})
+class ClientExampleAnswer(Answer):
+    """A program that writes and reads a key, or the settings of a service."""
 
-    location = described("Where it runs: `machine`, `container` or `remote`.")
     language = described("Such as `etcdctl`, `curl` or `python`.", source="key")
-    text = described(
-        "It reads the certificate's files from the current folder, and the password "
-        "from `ETCD_PASSWORD`."
-    )
+    help = described("Where it works, and what it needs.")
 
 
 @derived_from(ApplicationView)
@@ -32,4 +28,4 @@ class ApplicationAnswer(Answer):
     certificate = IssuedCertificateAnswer(
         allow_null=True, help_text="Null if the cluster has no TLS."
     )
-    examples = ApplicationExampleAnswer(many=True)
+    examples = ClientExampleAnswer(many=True)

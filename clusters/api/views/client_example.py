@@ -8,13 +8,12 @@ from clusters import queries
 from clusters.api.base import parse_query
 from clusters.api.fields import StrictSerializer
 from clusters.api.requests.base import optional_text
-from clusters.api.responses.base import Answer, serialize
-from clusters.api.responses.derived import derived_from, described
+from clusters.api.responses.applications import ClientExampleAnswer
+from clusters.api.responses.base import serialize
 from clusters.api.views.changes import ClusterApiView
+from clusters.queries.applications import find_client_example
 from clusters.queries.clusters.connection_examples import (
     CLIENTS,
-    Example,
-    find_example,
 )
 
 
@@ -26,14 +25,7 @@ class ClientExampleQuery(StrictSerializer):
         "Where the client runs: machine, container or remote. Default: where the "
         "cluster's `endpoints` work."
     )
-
-
-@derived_from(Example, exclude={"uses_gateway"})
-class ClientExampleAnswer(Answer):
-    """A program that writes and reads a key, or the settings of a service."""
-
-    language = described("As in the request.", source="key")
-    help = described("Where it works, and what it needs.")
+    application = optional_text("Fill in this application's user and prefix.")
 
 
 class ClientExample(ClusterApiView):
@@ -49,5 +41,5 @@ class ClientExample(ClusterApiView):
     )
     def get(self, request: Request, name: str) -> Response:
         query = parse_query(request, ClientExampleQuery)
-        example = find_example(queries.cluster_page(name), **query)
+        example = find_client_example(queries.cluster_page(name), **query)
         return Response(serialize(ClientExampleAnswer, example))

@@ -29,6 +29,7 @@ from clusters.management.next_step import (
 from clusters.management.tables import member_table
 from clusters.management.terminal.current import current_terminal
 from clusters.queries import ClusterPage, DatabaseSpace, maintenance
+from clusters.queries.applications import find_client_example
 from clusters.queries.clusters.client_commands import (
     describe_location,
     main_location,
@@ -37,7 +38,6 @@ from clusters.queries.clusters.client_commands import (
 from clusters.queries.clusters.connection_examples import (
     CLIENTS,
     LOCATION_TITLES,
-    find_example,
 )
 from clusters.queries.codes import translate_code
 from clusters.queries.external.details import ExternalView
@@ -65,10 +65,15 @@ class Command(PanelCommand):
             default="",
             help=_("where that client runs: %s") % ", ".join(ClientLocation),
         )
+        parser.add_argument(
+            "--application",
+            default="",
+            help=_("fill in that example with this application's user and prefix"),
+        )
 
     def run(self, args: Namespace) -> ExitCode:
         page = queries.cluster_page(args.name, scope=self.actor.scope)
-        if args.language or args.location:
+        if args.language or args.location or args.application:
             return self._print_example(page, args)
         space = queries.database_space(args.name)
         if args.json:
@@ -82,7 +87,9 @@ class Command(PanelCommand):
 
     def _print_example(self, page: ClusterPage, args: Namespace) -> ExitCode:
         """Print the help on stderr, so that the code can be redirected to a file."""
-        example = find_example(page, args.language, args.location)
+        example = find_client_example(
+            page, args.language, args.location, args.application
+        )
         if args.json:
             self.print_json(asdict(example))
         else:

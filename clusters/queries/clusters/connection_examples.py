@@ -195,18 +195,29 @@ def _docker_run(network: str, *, has_tls: bool) -> str:
     return " \\\n  ".join(parts) + " IMAGE"
 
 
-def find_example(cluster: ClusterPage, language: str, location: str) -> Example:
+def find_example(
+    cluster: ClusterPage,
+    language: str,
+    location: str,
+    among: ConnectionExamples | None = None,
+) -> Example:
     """Return an example whose help says where it works, or raise SpecError.
 
-    The defaults, for "", are etcdctl and the main location.
+    The defaults, for "", are etcdctl and the main location. `among` are those of an
+    application, instead of Connect's.
     """
     require_managed(cluster.name)
     language = parse_language(language or "etcdctl")
-    tab = connection_examples(cluster).get(require_location(cluster, location))
+    tab = (among or connection_examples(cluster)).get(
+        require_location(cluster, location)
+    )
     for example in tab.examples:
         if example.key == language:
             return tab.with_notes(example)
     text = say("kube-apiserver cannot log in with a password. Enable TLS first.")
+    if among:
+        names = ", ".join(example.key for example in tab.examples)
+        text = say("Choose one of: {names}.", names=names)
     raise SpecError([Problem(field="language", code="invalid", text=text)])
 
 

@@ -108,7 +108,9 @@ def _examples_context(
         "name": name,
         "application": application,
         "is_enforced": is_enforced,
-        "after_enabling": "" if is_enforced else describe_enabling(name),
+        "after_enabling": ""
+        if is_enforced
+        else describe_enabling(name, application.name),
         "examples": application_examples(page, application, is_enforced=is_enforced),
     }
 

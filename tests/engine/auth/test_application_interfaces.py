@@ -176,3 +176,34 @@ def test_commands_warn_about_credentials_that_allow_nothing(form, command, manag
     ):
         assert done.code == 0
         assert "etcdpanel application add a NAME PREFIX" in done.err
+
+
+def test_programs_get_the_example_with_a_login_after_enabling(cluster, manage, api):  # noqa: F811
+    add()
+    show = ("show_cluster", "a", "--application=app", "--language=python")
+    assert "ETCD_PASSWORD" not in manage(*show).out
+
+    enable()
+
+    text = manage(*show).out
+    assert all(part in text for part in ("ETCD_PASSWORD", '"app"', '"/app/hello"'))
+    path = "/clusters/a/example/?language=python&application="
+    assert api.found(f"{path}app")["text"] == text.strip()
+    assert api.get(f"{path}other").status_code == 400
+
+
+def test_a_later_certificate_has_examples_under_its_users_prefix(
+    form,
+    command,
+    manage,  # noqa: F811
+    tmp_path,
+):
+    form(tls=True)
+    command("app", "--json")
+    manage("add_etcd_user", "a", "job", "--no-password", "--role=app")
+    enable()
+
+    for name in ("app", "job"):
+        assert manage("issue_certificate", "a", name).err == ""
+        readme = (tmp_path / f"a-{name}/README.md").read_text()
+        assert "put /app/hello world" in readme
