@@ -3,8 +3,6 @@
 from contextlib import suppress
 from dataclasses import replace
 
-from django.db import transaction
-
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.decorators import Arguments
@@ -33,7 +31,6 @@ from clusters.models.credential_test import CredentialTestState
 from clusters.models.credentials import encrypt_login
 from clusters.models.external_rules import require_managed
 from clusters.queries.advisory import report_advisory
-from clusters.queries.authentication import is_auth_enabled, last_known_auth
 
 # Long enough for the sweep to find a request whose task message was lost.
 MAX_WAIT_SECONDS = 15.0
@@ -56,18 +53,6 @@ def refresh_users(actor: Actor, name: str, snapshot: Snapshot | None) -> None:
     if snapshot is not None and snapshot.manifest.get("authentication"):
         with suppress(PanelError):  # a restore may be the cure for that
             read_auth(actor, name, briefly=True)
-
-
-def read_enforced_auth(actor: Actor, name: str) -> AuthState | None:
-    """Return the users and roles if authentication is on, if need be the last known."""
-    if not is_auth_enabled(name):
-        return None
-    # No worker sees a request before its transaction ends.
-    if not transaction.get_connection().in_atomic_block:
-        with suppress(PanelError):
-            read_auth(actor, name, briefly=True)
-    known = last_known_auth(name)
-    return known[0] if known and known[0].enabled else None
 
 
 def refuse_discovery_store(cluster: Cluster) -> None:

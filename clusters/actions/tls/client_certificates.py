@@ -10,12 +10,12 @@ from django.utils import timezone
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
-from clusters.actions.authentication import read_enforced_auth
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.actions.tls.delivery import request_delivery
 from clusters.core.auth.access_warnings import certificate_warnings
+from clusters.core.auth.state import AuthState
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import (
@@ -29,6 +29,7 @@ from clusters.models import CertificateAuthority, ClientCertificate, Cluster
 from clusters.models.auth import known_clients
 from clusters.models.authorities import TlsKeysLostError, signing_pair
 from clusters.queries.advisory import report_advisory
+from clusters.queries.authentication import is_auth_enabled, last_known_auth
 from clusters.queries.health.superseded import find_revocation_warning
 from clusters.queries.tls.client_certificates import (
     IssuedCertificate,
@@ -62,7 +63,9 @@ def issue_certificate(
     if problems := tuple(validate_request(name, days)):
         raise SpecError(problems)
     require_issuer(cluster)
-    if state := read_enforced_auth(actor, cluster_name):
+    if is_auth_enabled(cluster_name):
+        # Not the current state: issuing must work without a worker or a quorum.
+        state, _seen_at = last_known_auth(cluster_name) or (AuthState(), None)
         clients = known_clients(cluster)
         found = certificate_warnings(name, clients, state, for_gateway=for_gateway)
         require_accepted(actor, found, accept)

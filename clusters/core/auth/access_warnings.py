@@ -31,16 +31,16 @@ def certificate_warnings(
     if for_gateway and not any(map(state.has_access, others)):
         text = say(
             "Authentication is on, so a client with a gateway certificate also needs a "
-            "user with a password, and none but root has permissions. To get all of "
-            "them at once, add an application ({add}).",
+            "user with a password, and the panel knows of none with permissions but "
+            "root. To get all of them at once, add an application ({add}).",
             add=f"{_add_command(clients)} --login password",
         )
         yield advisory_warning("certificate_without_access", text)
     elif not for_gateway and not state.has_access(name):
         text = say(
-            "Authentication is on, and there is no etcd user {name} with permissions, "
-            "so this certificate gets “permission denied”. To get a role, a user and a "
-            "certificate at once, add an application ({add}).",
+            "Authentication is on, and the panel knows of no etcd user {name} with "
+            "permissions. Without one, this certificate gets “permission denied”. To "
+            "get a role, a user and a certificate at once, add an application ({add}).",
             name=name,
             add=_add_command(clients),
         )

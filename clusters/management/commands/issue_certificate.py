@@ -11,7 +11,6 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions import Actor
-from clusters.actions.authentication import read_enforced_auth
 from clusters.actions.tls.client_certificates import (
     issue_certificate,
     revoke_certificate,
@@ -64,7 +63,6 @@ class Command(PanelCommand):
         if args.json and not args.to:
             self.print_json(asdict(_issue(self.actor, args)))
             return ExitCode.DONE
-        read_enforced_auth(self.actor, args.name)  # impossible in the transaction
         # Locally, no certificate is recorded without its files. A transaction must not
         # wait for a remote client, because it blocks every other writer.
         with nullcontext() if self.terminal.has_token else transaction.atomic():

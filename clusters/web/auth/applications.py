@@ -30,9 +30,9 @@ from clusters.queries.clusters.detail import cluster_page
 from clusters.queries.message_times import marking_times
 from clusters.queries.tls.client_certificates import bundle_name
 from clusters.web.auth.state import load_state
-from clusters.web.auth.submitted import accepted_codes, refusal_context
 from clusters.web.clusters.certificates import zip_files
 from clusters.web.managed_only import managed_only
+from clusters.web.refusals import accepted_codes, refusal_context
 from clusters.web.responses import (
     error_status,
     get_actor,

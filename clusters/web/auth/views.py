@@ -14,7 +14,7 @@ from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.queries.texts import translate
 from clusters.web.auth import applications, state
 from clusters.web.auth.forms import FORMS, AuthForm
-from clusters.web.auth.submitted import accepted_codes, refusal_context
+from clusters.web.refusals import accepted_codes, refusal_context
 from clusters.web.responses import error_status, get_actor, requires
 
 _PASSWORD_FIELDS = ("password", "root_password", "repeated")

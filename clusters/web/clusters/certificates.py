@@ -38,8 +38,8 @@ from clusters.queries.tls.client_certificates import (
     require_tls,
 )
 from clusters.queries.tls.delivery import pending_members
-from clusters.web.auth.submitted import accepted_codes, refusal_context
 from clusters.web.managed_only import managed_only
+from clusters.web.refusals import accepted_codes, refusal_context
 from clusters.web.responses import (
     error_status,
     get_actor,
