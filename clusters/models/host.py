@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import ClassVar
 
+from django.apps import apps
 from django.db import models, transaction
 from django.utils.translation import gettext_lazy as _
 
@@ -142,9 +143,21 @@ class Host(models.Model):
 
     @classmethod
     def make_first(cls) -> None:
-        """Create the default hosts of a new panel, once: removed ones stay removed."""
+        """Add the default hosts if the panel has never had a host."""
+        if Installation.objects.filter(had_hosts=True).exists():
+            return
         with transaction.atomic():
             _row, is_new = Installation.objects.get_or_create(only=True)
-            if is_new:
-                cls.objects.create(name="local", kind=HostKind.PROCESS)
+            if not Installation.objects.filter(had_hosts=False).update(had_hosts=True):
+                return  # another process was first
+            # Earlier releases did not set the flag, so look for traces of their hosts.
+            audit = apps.get_model("clusters", "AuditEntry").objects  # avoids a cycle
+            removals = audit.filter(action="host.remove", outcome="succeeded")
+            if cls.objects.exists() or removals.exists():
+                return
+            local = cls.objects.create(name="local", kind=HostKind.PROCESS)
+            # Audit entries expire, but the database never reuses an ID.
+            if not is_new and local.pk > 1:
+                local.delete()
+            else:
                 cls.objects.create(name="docker", kind=HostKind.DOCKER)

@@ -49,6 +49,8 @@ class Installation(Leased):
     awaits_takeover = models.BooleanField(
         default=False, db_default=False, editable=False
     )
+    # Whether the panel has had any host; see Host.make_first.
+    had_hosts = models.BooleanField(default=False, db_default=False, editable=False)
 
     class Meta:
         verbose_name = _("panel identity")

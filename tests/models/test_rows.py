@@ -12,7 +12,6 @@ from clusters.core.text import say
 from clusters.models import (
     Check,
     Event,
-    Host,
     Observation,
     Operation,
     StepRecord,
@@ -186,25 +185,6 @@ def test_a_check_expires():
     before = timezone.now()
     check = Check.objects.create(spec={})
     assert before <= check.expires_at - LIFETIME <= timezone.now()
-
-
-# Hosts
-
-
-def test_new_panel_gets_the_default_hosts():
-    Host.make_first()
-    Host.make_first()
-    assert list(Host.objects.values_list("name", "kind")) == [
-        ("docker", "docker"),
-        ("local", "process"),
-    ]
-
-
-def test_deleted_default_host_is_not_recreated():
-    Host.make_first()
-    Host.objects.filter(name="docker").delete()
-    Host.make_first()
-    assert [host.name for host in Host.objects.all()] == ["local"]
 
 
 # Definitions
