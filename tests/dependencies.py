@@ -218,6 +218,13 @@ def patroni_packages() -> Path:
     return require(found, "no Patroni", _install_command("patroni")).parent
 
 
+def api_client_programs() -> Path:
+    """Return the folder with openapi-python-client, and a Python for its clients."""
+    found = _testbed_file("api-client/.built")
+    command = _install_command("api-client")
+    return require(found, "no openapi-python-client", command).parent / "bin"
+
+
 def ansible_playbook() -> Path:
     """Return the ansible-playbook program, a reference for benchmarks."""
     programs = (_testbed_dir() / "ansible").glob("*/bin/ansible-playbook")

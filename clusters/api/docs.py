@@ -1,10 +1,12 @@
 """Views that serve the OpenAPI schema and render it as an HTML page."""
 
+import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from django.contrib.auth.views import redirect_to_login
+from django.urls import reverse
 from drf_spectacular.renderers import OpenApiJsonRenderer, OpenApiYamlRenderer2
 from drf_spectacular.utils import extend_schema
 from rest_framework import exceptions
@@ -14,8 +16,10 @@ from rest_framework.response import Response
 
 from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView
+from clusters.api.quick_start import format_quick_start
 from clusters.api.schema import get_openapi_schema
 from clusters.core.old_names import OLD_ROUTES
+from clusters.queries.provisioning.names import free_name
 
 # Half of all calls are below a cluster, so these get groups of their own.
 _CLUSTER_PARTS = {"auth", "certificates", "keys", "members", "snapshots"}
@@ -39,9 +43,13 @@ class Docs(ApiView):
     token_scope = TokenScope.UNRESTRICTED
     renderer_classes = (TemplateHTMLRenderer,)
 
-    def get(self, _: Request) -> Response:
+    def get(self, request: Request) -> Response:
         description = get_openapi_schema()
+        api_url = request.build_absolute_uri(reverse("api:clusters"))
+        # A limited token may not learn which names are taken.
+        name = "app" if self.get_actor().scope.is_limited else free_name("app")
         context = {
+            "quick_start": format_quick_start(api_url.removesuffix("clusters/"), name),
             "groups": group_endpoints(description),
             "shapes": list(list_components(description)),
             "old_routes": OLD_ROUTES.items(),
@@ -101,6 +109,7 @@ class Endpoint:
     text: str
     parameters: tuple[FieldRow, ...]
     body: str
+    examples: tuple[str, ...]
     answers: tuple[ResponseRow, ...]
     problems: ResponseRow
 
@@ -131,6 +140,11 @@ def _endpoint(path: str, method: str, operation: Mapping[str, Any]) -> Endpoint:
         text=operation.get("description", ""),
         parameters=tuple(map(_parameter_row, operation.get("parameters", ()))),
         body=body,
+        examples=tuple(
+            json.dumps(example["value"], indent=2)
+            for each in content.values()
+            for example in each.get("examples", {}).values()
+        ),
         answers=tuple(_response_rows(operation["responses"])),
         problems=_error_row(operation["responses"]),
     )

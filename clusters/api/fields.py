@@ -170,7 +170,10 @@ class OptionValueField(serializers.Field[Any, Any, Any, Any]):
         return value
 
 
-@extend_schema_field({"type": ["string", "integer", "boolean", "array", "object"]})
+# Client generators refuse an array without `items`.
+@extend_schema_field(
+    {"type": ["string", "integer", "boolean", "array", "object"], "items": {}}
+)
 class OptionInputField(OptionValueField):
     """A value in a request, where `OptionsField` also takes lists and sections."""
 

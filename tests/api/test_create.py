@@ -5,16 +5,18 @@ import threading
 import pytest
 from django.db import connection
 
+from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.observed import HostFacts
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Observation, Operation, PortLease
 from tests.api.conftest import ApiClient, usable_host
 
 BODY = {"name": "shop", "size": 3, "version": "3.6.17", "hosts": ["local"]}
+COMPACTING = BODY | {"options": {"auto_compaction_retention": "1h"}}
 
 
 def test_create_returns_202_with_the_operation_location(api, host):
-    response = api.post("/clusters/", BODY | {"bootstrap": "static"})
+    response = api.post("/clusters/", COMPACTING | {"bootstrap": "static"})
 
     operation = Operation.objects.get()
     assert response.status_code == 202
@@ -25,6 +27,18 @@ def test_create_returns_202_with_the_operation_location(api, host):
     }
     assert response.headers["Location"] == f"/api/v1/operations/{operation.pk}/"
     assert (operation.via, operation.actor_name) == ("rest", "ann")
+
+
+@pytest.mark.parametrize("options", [{}, {"auto-compaction-retention": "0"}])
+def test_a_create_without_auto_compaction_says_so_and_keeps_it_off(api, host, options):
+    for _ in range(2):
+        response = api.post(
+            "/clusters/", BODY | {"options": options}, Idempotency_Key="once"
+        )
+
+        assert response.status_code == 202
+        assert response.json()["warnings"][0]["code"] == "no_auto_compaction"
+    assert not auto_compacts(Cluster.objects.get().options)
 
 
 def test_every_field_of_the_body_reaches_the_definition(api, host):
@@ -182,13 +196,14 @@ def test_name_being_created_is_a_conflict(api, host):
     assert found["advice"]
 
 
-def test_taken_name_is_a_field_error(api, host):
-    api.post("/clusters/", BODY)
+@pytest.mark.parametrize("ports", [{}, {"client_ports": [21001, 21002, 21003]}])
+def test_taken_name_is_a_field_error(api, host, ports):
+    api.post("/clusters/", BODY | ports)
     Operation.objects.update(state="succeeded")
 
-    response = api.post("/clusters/", BODY)
+    response = api.post("/clusters/", BODY | ports)
 
-    assert response.status_code == 400
+    assert (response.status_code, response.json()["code"]) == (400, "name_taken")
     assert response.json()["errors"]["name"][0]["code"] == "name_taken"
 
 
@@ -328,7 +343,7 @@ def test_dry_run_returns_the_plan_and_creates_nothing(api, host):
     assert all(len(m["id"]) >= 15 for m in plan["members"])
     assert {step["kind"] for step in plan["steps"]} >= {"start_member", "await_health"}
     assert len(plan["text"].splitlines()) == len(plan["steps"])
-    assert plan["warnings"] == []
+    assert [warning["code"] for warning in plan["warnings"]] == ["no_auto_compaction"]
     assert plan["fingerprint"]
     assert "spec" not in plan
 

@@ -1,6 +1,7 @@
 """The OpenAPI schema and API docs are valid, complete and accurate."""
 
 import dataclasses
+import html
 import json
 import re
 from importlib.resources import files
@@ -227,6 +228,25 @@ def test_docs_page_lists_all_paths_and_schemas(user):
     anchors = set(re.findall(r'href="#([^"]+)"', page))
     assert anchors <= set(re.findall(r'id="([^"]+)"', page))
     assert "style=" not in page
+
+
+def test_docs_page_shows_a_valid_create_body_and_links_to_the_tokens(api, host):
+    page = api.get("/docs/").text
+    example = re.search(r'(?s)id="create_cluster".*?<pre><code>(.*?)</code>', page)[1]
+
+    response = api.post("/clusters/", html.unescape(example))
+
+    assert response.status_code == 202
+    assert "warnings" not in response.json()
+    assert 'href="/account/#api-tokens"' in page
+
+
+def test_every_array_has_items_as_client_generators_require():
+    def check(node):
+        if isinstance(node.get("type"), str | list) and "array" in node["type"]:
+            assert "items" in node, node
+
+    json.loads(json.dumps(get_openapi_schema(), default=str), object_hook=check)
 
 
 def test_docs_page_redirects_anonymous_users_to_login(db):

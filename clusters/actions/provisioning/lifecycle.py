@@ -53,7 +53,10 @@ from clusters.models.unused_authorities import restore_revocations
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import name_problems
-from clusters.queries.provisioning.previews import request_warnings
+from clusters.queries.provisioning.previews import (
+    report_compaction_default,
+    request_warnings,
+)
 from clusters.queries.provisioning.supplied_ca import validate_supplied_ca
 
 _MAX_ATTEMPTS = 3
@@ -69,7 +72,9 @@ def create_cluster(
     differs, nothing is saved and ConflictError carries the difference.
     """
     create = partial(_create, actor, request, previewed)
-    return run_idempotent(actor, OperationKind.CREATE, request.as_json(), create)
+    operation = run_idempotent(actor, OperationKind.CREATE, request.as_json(), create)
+    report_compaction_default(request)
+    return operation
 
 
 def _create(actor: Actor, request: ClusterRequest, previewed: str) -> Operation:
@@ -94,7 +99,12 @@ def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operat
     # Lock the hosts to serialize port allocation.
     hosts = Host.objects.filter(name__in=with_hosts.hosts).order_by("pk")
     list(hosts.select_for_update())
-    spec = build_spec(with_hosts, host_candidates(), discovery_resources())
+    try:
+        spec = build_spec(with_hosts, host_candidates(), discovery_resources())
+    except SpecError as error:
+        # The name comes first: a repeated request also conflicts with its own ports.
+        _require_free_name(request.name, error.problems)
+        raise
     _require_free_name(spec.name)
     advisory = (each for each in request_warnings(with_hosts) if each.is_advisory)
     require_accepted(actor, advisory, request.accept)
@@ -186,11 +196,11 @@ def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Op
     return start_preempting(actor, OperationKind.DELETE, cluster, request, running)
 
 
-def _require_free_name(name: str) -> None:
+def _require_free_name(name: str, others: Sequence[Problem] = ()) -> None:
     problems = name_problems(name)
     if problems:
         require_idle(name)
-        raise SpecError(problems)
+        raise SpecError((*problems, *others))
 
 
 def _require_previewed_plan(spec: ClusterSpec, previewed: str) -> None:

@@ -4,6 +4,7 @@ from typing import ClassVar
 
 from django.urls import reverse
 from drf_spectacular.utils import (
+    OpenApiExample,
     OpenApiResponse,
     extend_schema,
 )
@@ -13,6 +14,7 @@ from rest_framework.response import Response
 from clusters import actions, queries
 from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, page_response, parse_query
+from clusters.api.quick_start import example_create_body
 from clusters.api.requests.adoption import AdoptBody
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.clusters import (
@@ -76,6 +78,7 @@ class Clusters(ApiView):
         summary="Create a cluster, or preview the plan",
         parameters=[CreateQuery, IDEMPOTENCY_KEY],
         request=CreateBody,
+        examples=[OpenApiExample("shop", example_create_body(), request_only=True)],
         responses={
             202: ACCEPTED,
             200: OpenApiResponse(CheckedPlanAnswer, "The plan of a dry run."),

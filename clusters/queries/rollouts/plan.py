@@ -43,6 +43,7 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.core.tls.extra_names import normalize_server_names, server_name_problems
 from clusters.models.operation import OperationKind
+from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.schedules import (
     LESS_PROTECTION,
     preview_schedule,
@@ -125,7 +126,8 @@ def _plan_create(
     _plan_new_settings(plan, wanted)
     warnings = request_warnings(create.to_request(()))
     plan.problems += warnings
-    found = preview_cluster(create.to_request([each.code for each in warnings]))
+    with collect_advisory():  # the plan reports them, with the cluster's name
+        found = preview_cluster(create.to_request([each.code for each in warnings]))
     plan.differences = _describe_new(found.spec, wanted)
     if wanted.get("auto_defragment"):
         plan.problems += disk_warnings(found.spec, is_advisory=True)
