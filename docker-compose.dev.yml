@@ -2,6 +2,7 @@
 #
 #   docker compose -f docker-compose.dev.yml up --build
 #   docker compose -f docker-compose.dev.yml logs migrate     # the first login
+#   docker compose -f docker-compose.dev.yml up --build --watch   # also applies your edits
 #
 # Only the worker gets the engine's socket, which is equivalent to root on this machine.
 # Override the images with BASE_IMAGE, POSTGRES_IMAGE, REDIS_IMAGE.
@@ -13,7 +14,12 @@ x-panel: &panel
     context: .
     args:
       BASE_IMAGE: ${BASE_IMAGE:-python:3.12-slim-bookworm}
+  develop:
+    watch:
+      # The image has the sources. A new one also drops deleted files, and migrates.
+      - {action: rebuild, path: .}
   environment:
+    PANEL_STARTED_BY: compose  # so that pages name this file's commands
     # The worker is also on the networks of clusters, where a member may be called
     # postgres or redis, but cannot have a dot in its name.
     ETCDPANEL_DATABASE_URL: postgres://etcdpanel:etcdpanel@postgres.etcdpanel:5432/etcdpanel

@@ -1,6 +1,6 @@
 """`python -m etcdpanel.beat`: the scheduler, which sends periodic tasks by name.
 
-Only a worker that Celery's command line started needs it: others send these tasks too.
+It is optional, because workers send these tasks too.
 
 It has its own Celery application that loads no models or tasks, and it bypasses
 Celery's command line. This halves the memory of `celery -A etcdpanel beat`.

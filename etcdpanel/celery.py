@@ -2,13 +2,16 @@
 
 import logging
 import os
+import sys
+from importlib import import_module
 from typing import Any
 
 from celery import Celery
-from celery.signals import celeryd_after_setup, setup_logging, task_prerun
+from celery.signals import celeryd_after_setup, celeryd_init, setup_logging, task_prerun
 
 from etcdpanel import home
 from etcdpanel.broker_support import unsupported_broker_warning
+from etcdpanel.up.console import LaunchError
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
 
@@ -17,11 +20,22 @@ app.config_from_object("django.conf:settings", namespace="CELERY")
 app.autodiscover_tasks()
 # By name, so that only workers import it.
 app.steps["worker"].add("etcdpanel.monitor:MonitorStep")
+app.steps["worker"].add("etcdpanel.work_poller_step:WorkPollerStep")
 
 
 @setup_logging.connect(weak=False)
 def keep_django_logging(**_: Any) -> None:
     """Keep Django's logging configuration, so that all processes share it."""
+
+
+@celeryd_init.connect(weak=False)
+def set_up_worker(conf: Any, **_: Any) -> None:
+    setup = import_module("etcdpanel.worker_setup")  # it imports models
+    setup.prepare_database()
+    try:
+        setup.provide_broker(conf)
+    except LaunchError as error:
+        sys.exit(error.full_message())  # Celery would only log any other exception
 
 
 @celeryd_after_setup.connect(weak=False)
@@ -46,8 +60,10 @@ def touch_heartbeat(**_: Any) -> None:
     After a broker restart a worker may answer pings without consuming anything, so the
     launcher checks this file instead.
     """
+    pulse = home.from_environment().worker_heartbeat
     try:
-        home.from_environment().worker_heartbeat.touch()
+        pulse.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        pulse.touch()
     except OSError as error:
         logging.getLogger(__name__).warning(
             "Could not write the worker's pulse file: %s", error

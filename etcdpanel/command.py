@@ -13,13 +13,23 @@ from etcdpanel import __version__
 from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.installation import LAUNCHER_COMMANDS
 from etcdpanel.pipes import run_with_streams
+from etcdpanel.up.console import print_error
 
 # A verb before its noun, where the verb alone is a command of the launcher or of Django
 _SWAPPED = (["stop", "member"], ["test", "channel"])
+# Django's runner would find none of them.
+_USE_MAKE_TEST = (
+    "The tests use pytest. In a checkout, run `make test`, or for one file: "
+    ".venv/bin/python -m pytest FILE"
+)
 
 
 @with_large_frame_stack
 def main() -> int:
+    if os.getuid() == 0:
+        from etcdpanel.demote import demote_if_locked_out
+
+        demote_if_locked_out()
     return run_with_streams(_dispatch)
 
 
@@ -31,6 +41,9 @@ def _dispatch() -> int:  # noqa: PLR0911 (one for each kind of command)
 
         report_unknown_command(name, args)
         return 1
+    if args[:1] == ["test"]:
+        print_error(_USE_MAKE_TEST)
+        return 2
     # `help run` is `run --help`.
     if args[:1] == ["help"] and hyphenate(args[1:2]) in LAUNCHER_COMMANDS:
         args = [args[1], "--help"]

@@ -7,6 +7,7 @@ command.
 
 import os
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 from etcdpanel import home as panel_home
@@ -14,7 +15,14 @@ from etcdpanel import home as panel_home
 SOCKET = Path("/var/run/docker.sock")
 
 
-def main(command: list[str]) -> None:
+def demote_if_locked_out() -> None:
+    """Become the home's owner if root has no rights, as in the worker's container."""
+    if panel_home.from_environment().is_closed():
+        with suppress(PermissionError):  # the command explains it, if it needs the home
+            demote()
+
+
+def demote() -> None:
     owner = panel_home.from_environment().path.stat()
     if os.getuid() == 0 and owner.st_uid != 0:
         groups = {owner.st_gid}
@@ -24,6 +32,10 @@ def main(command: list[str]) -> None:
         os.setgid(owner.st_gid)
         os.setuid(owner.st_uid)
         os.environ["HOME"] = str(panel_home.from_environment().path)
+
+
+def main(command: list[str]) -> None:
+    demote()
     os.execvp(command[0], command)  # noqa: S606  # its own arguments, no shell
 
 

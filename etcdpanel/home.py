@@ -9,6 +9,7 @@ from pathlib import Path
 from etcdpanel import env, installation
 
 ROOT = installation.ROOT
+NO_BROKER_URL = "redis://127.0.0.1:1/0"
 
 
 @dataclass(frozen=True)
@@ -78,8 +79,12 @@ class Home:
         fails immediately, and the sweep of the next panel to start finds the operation.
         """
         if not self.broker_url.exists():
-            return "redis://127.0.0.1:1/0"
+            return NO_BROKER_URL
         return self.broker_url.read_text(encoding="utf-8").strip()
+
+    def is_closed(self) -> bool:
+        """Return whether the folder exists, but this process may not open it."""
+        return os.access(self.path, os.F_OK) and not os.access(self.path, os.X_OK)
 
     def create(self) -> None:
         """Create the folders owner-only: they hold keys, the database and member

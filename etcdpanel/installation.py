@@ -5,6 +5,7 @@ are invoked.
 """
 
 import os
+import shlex
 import sys
 from pathlib import Path
 
@@ -15,6 +16,9 @@ IS_PACKAGE = (PACKAGE / "templates").is_dir()
 TEMPLATES = (PACKAGE if IS_PACKAGE else ROOT) / "templates"
 MANUAL = (PACKAGE if IS_PACKAGE else ROOT) / "docs"
 DEPLOY_FILES = PACKAGE / "deploy"  # `deploy` in a checkout links to it
+IS_CONTAINER = (ROOT / ".image").exists()  # the Dockerfile creates it
+# `runserver` and docker-compose.dev.yml set it, so that pages name their commands.
+STARTED_BY_VARIABLE = "PANEL_STARTED_BY"
 
 LAUNCHER_COMMANDS = ("run", "demo", "stop", "demo-clean")
 SERVER_COMMANDS = ("prepare", "web", "worker", "scheduler", "write-deploy-files")
@@ -42,3 +46,15 @@ def format_invocation(command: str) -> str:
     if command in LAUNCHER_COMMANDS:
         return f"make {command}"
     return f".venv/bin/python manage.py {command}"
+
+
+def format_service_command(started_by: str, service: str) -> str:
+    """Return the command that starts "worker" or "redis"; "" if it is not known."""
+    if started_by == "compose":
+        return f"docker compose -f docker-compose.dev.yml up --detach {service}"
+    if (started_by, service) != ("runserver", "worker"):
+        return ""
+    celery = Path(sys.executable).with_name("celery")
+    if not IS_PACKAGE and celery.is_relative_to(ROOT):
+        celery = celery.relative_to(ROOT)
+    return f"{shlex.quote(str(celery))} -A etcdpanel worker"

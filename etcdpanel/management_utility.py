@@ -13,9 +13,10 @@ from django.db.backends.signals import connection_created
 from clusters.core.command_lookup import get_module
 from clusters.core.command_names import TOP_LEVEL, VERBS
 from clusters.core.old_names import OLD_COMMANDS
+from etcdpanel import env, home
 from etcdpanel.help_page import USER_COMMANDS
 from etcdpanel.suggestions import report_unknown_command
-from etcdpanel.up.console import print_error
+from etcdpanel.up.console import LaunchError, print_error
 from etcdpanel.up.schema_check import check_schema
 
 
@@ -32,6 +33,11 @@ class PanelManagementUtility(ManagementUtility):
             from clusters.management.user_commands import record_saved_users
 
             record_saved_users()
+        if name == "runserver":
+            from etcdpanel.runserver import Command
+
+            gc.enable()
+            return Command()
         command = super().fetch_command(name)
         # Loaded objects live until exit, so exclude them from garbage collection.
         gc.freeze()
@@ -67,14 +73,35 @@ def execute(argv: list[str]) -> int:
     gc.disable()  # until the command is loaded, which creates no garbage
     connection_created.connect(_check_first_connection)
     try:
+        _prepare_for(argv[1:])
         PanelManagementUtility(argv).execute()
+    except LaunchError as error:
+        print_error(error.full_message())
+        return error.code
     except ImproperlyConfigured as error:
         print_error(str(error))
+        return 1
+    except PermissionError:
+        if not (found := home.from_environment()).is_closed():
+            raise
+        print_error(f"This user cannot open {found.path}. Run this as its owner.")
         return 1
     finally:
         connection_created.disconnect(_check_first_connection)
         gc.enable()
     return 0
+
+
+def _prepare_for(args: list[str]) -> None:
+    """Prepare the home for the commands with which a Django developer begins."""
+    match args:
+        case ["runserver", *arguments]:
+            from etcdpanel.runserver import prepare_environment
+
+            prepare_environment(arguments)
+        case ["migrate", *_] if not env.secret("ETCDPANEL_DATABASE_URL"):
+            if not (found := home.from_environment()).path.exists():
+                found.create()
 
 
 def _check_first_connection(connection: object, **_: object) -> None:

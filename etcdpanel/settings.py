@@ -65,6 +65,14 @@ PANEL_AUDIT_DAYS = env.integer(
 )
 PANEL_MEMORY_SOCKET = ""  # the fake backend's; only tests set it
 
+# How the panel was started, for the advice on its pages
+
+PANEL_STARTED_BY = env.text(installation.STARTED_BY_VARIABLE)
+PANEL_WORKER_COMMAND = installation.format_service_command(PANEL_STARTED_BY, "worker")
+PANEL_REDIS_COMMAND = installation.format_service_command(PANEL_STARTED_BY, "redis")
+PANEL_HAS_OWN_REDIS = bool(env.secret("ETCDPANEL_REDIS_URL"))
+PANEL_IN_CONTAINER = installation.IS_CONTAINER
+
 # Allowed hosts and proxies
 
 ALLOWED_HOSTS = allowed_hosts.hosts_for_bind(BIND) + env.names(

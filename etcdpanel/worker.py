@@ -12,29 +12,10 @@ from importlib import import_module
 from typing import Any
 
 from billiard.util import get_pdeathsig  # type: ignore[attr-defined]  # no stub
-from celery import bootsteps
 from celery.signals import worker_init
 
-from clusters.core.jobs import POOL, jobs_of
 from etcdpanel import env
-from etcdpanel.celery import app
 from etcdpanel.frame_stack import with_large_frame_stack
-
-
-class WorkPollerStep(bootsteps.StartStopStep):
-    """Starts the work poller after the pool, without waiting for a broker."""
-
-    requires = ("celery.worker.components:Pool",)
-
-    def create(self, worker: Any) -> Any:
-        from etcdpanel.work_poller import WorkPoller  # Django is set up by now
-
-        return WorkPoller(worker.concurrency)
-
-    def register_with_event_loop(self, _worker: Any, hub: Any) -> None:
-        """Send the periodic tasks. Celery calls this for each broker connection."""
-        for job in jobs_of(POOL):
-            hub.call_repeatedly(job.seconds, self.obj.send_periodic_task, job)
 
 
 @worker_init.connect(weak=False)
@@ -65,7 +46,6 @@ def main() -> int:
     from etcdpanel.worker_pool import OnDemandAutoscaler
     from etcdpanel.worker_shutdown import Worker
 
-    app.steps["worker"].add(WorkPollerStep)
     processes = env.integer(
         "ETCDPANEL_WORKER_PROCESSES", default=2, least=1, maximum=64
     )

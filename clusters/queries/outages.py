@@ -1,12 +1,25 @@
 """Which of the panel's own components are down."""
 
+from contextlib import closing
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
+from django.conf import settings  # noqa: TID251 (how the panel was started)
 from django.db.models import F, Q, QuerySet
 from django.db.models.functions import Now
 
-from clusters.core.alerts.panel_outages import CONFIRM_SECONDS, Component, PanelOutage
+from clusters.core.alerts.panel_outages import (
+    CHECK_BROKER,
+    CONFIRM_SECONDS,
+    NO_WORKER,
+    REDIS_SILENT,
+    START_BESIDE_SERVER,
+    START_REDIS_OR_UNSET,
+    START_SERVICE,
+    START_WORKER,
+    Component,
+    PanelOutage,
+)
 from clusters.core.text import Text
 from clusters.models import AlertEvaluation, Installation, Operation, Outage
 from clusters.models.compiled import compiled_once
@@ -24,15 +37,47 @@ class OutageNotice(NamedTuple):
     cause: str
     effect: str
     next_step: str
+    command: str = ""
 
 
 def describe_outages() -> list[OutageNotice]:
-    return [
-        OutageNotice(
-            each.component, *map(translate, (each.cause, each.effect, each.next_step))
-        )
-        for each in current_outages().values()
-    ]
+    outages = _probe() if is_development_server() else current_outages().values()
+    return list(map(describe_outage, outages))
+
+
+def describe_outage(outage: PanelOutage) -> OutageNotice:
+    """Replace general advice with the command that fits how the panel was started."""
+    next_step, command = outage.next_step, ""
+    if next_step == START_WORKER and (command := settings.PANEL_WORKER_COMMAND):
+        next_step = START_BESIDE_SERVER if is_development_server() else START_SERVICE
+    elif next_step == CHECK_BROKER and (command := settings.PANEL_REDIS_COMMAND):
+        next_step = START_SERVICE
+    elif next_step == CHECK_BROKER and is_development_server():
+        next_step, command = START_REDIS_OR_UNSET, settings.PANEL_WORKER_COMMAND
+    cause, effect, advice = map(translate, (outage.cause, outage.effect, next_step))
+    return OutageNotice(outage.component, cause, effect, advice, command)
+
+
+def is_development_server() -> bool:
+    return bool(settings.PANEL_STARTED_BY == "runserver")
+
+
+def _probe() -> list[PanelOutage]:
+    """Ask the broker now: nothing restarts these processes, so no failure is brief."""
+    from clusters.live_reads.errors import certificate_error
+    from clusters.live_reads.protocol import BROKER_ERRORS, Connection, MessageType
+
+    no_worker = PanelOutage(Component.WORKERS, NO_WORKER, START_WORKER)
+    try:
+        with closing(Connection(Installation.mark())) as connection:
+            return [] if connection.send_to_workers(MessageType.PING) else [no_worker]
+    except BROKER_ERRORS as error:
+        if not settings.PANEL_HAS_OWN_REDIS:
+            return [no_worker]  # it runs the embedded broker
+        no_broker = PanelOutage(Component.BROKER, REDIS_SILENT, CHECK_BROKER)
+        if refused := certificate_error(error):
+            no_broker = PanelOutage(Component.BROKER, refused.text, refused.advice)
+        return [no_broker, *([no_worker] if have_workers_stopped() else [])]
 
 
 def current_outages() -> dict[Component, PanelOutage]:
@@ -52,9 +97,8 @@ def _confirmed() -> QuerySet[Outage]:
 
 
 def have_workers_stopped() -> bool:
-    """Return whether no worker is active. A new panel still awaits its first one."""
-    is_overdue = AlertEvaluation.objects.exclude(evaluated_at__range=_RECENT).exists()
-    return is_overdue and not has_run_task_recently()
+    """Return whether no worker is active, also if none has ever started."""
+    return recent_worker_activity() is None
 
 
 def recent_worker_activity() -> datetime | None:

@@ -10,11 +10,18 @@ from enum import StrEnum
 from django.conf import settings  # noqa: TID251 (the home, version and address)
 from django.db import connection
 
-from clusters.core.alerts.panel_outages import NO_WORKER, START_WORKER, Component
+from clusters.core.alerts.panel_outages import (
+    NO_WORKER,
+    START_WORKER,
+    Component,
+    PanelOutage,
+)
 from clusters.models.cluster_scope import ClusterScope
 from clusters.models.panel_state import get_panel_state
 from clusters.queries.outages import (
     WORKER_SILENCE,
+    OutageNotice,
+    describe_outage,
     describe_outages,
     recent_worker_activity,
 )
@@ -66,8 +73,8 @@ def panel_summary(scope: ClusterScope, *, is_in_web_process: bool) -> PanelSumma
         if active_at is None:
             if _has_lock_changed_since(datetime.now(UTC) - WORKER_SILENCE):
                 return PanelSummary(version, RunState.STARTING, url, problems=problems)
-            texts = map(translate, (NO_WORKER, START_WORKER))
-            problems += (PanelProblem(Component.WORKERS, *texts),)
+            outage = PanelOutage(Component.WORKERS, NO_WORKER, START_WORKER)
+            problems += (_as_problem(describe_outage(outage)),)
         return PanelSummary(version, RunState.RUNNING, url, bool(active_at), problems)
     has_workers = active_at is not None and not _has_lock_changed_since(active_at)
     state = RunState.WORKERS_ONLY if has_workers else RunState.STOPPED
@@ -82,13 +89,18 @@ def was_stopped() -> bool:
     return active_at is None or _has_lock_changed_since(active_at)
 
 
+def is_in_container() -> bool:
+    """Return whether the panel runs from its image, and so do its process members."""
+    return bool(settings.PANEL_IN_CONTAINER)
+
+
 def panel_home() -> str:
     return str(settings.PANEL_HOME)
 
 
 def _find_problems() -> tuple[PanelProblem, ...]:
     outages = tuple(
-        PanelProblem(outage.component, outage.cause, outage.next_step)
+        _as_problem(outage)
         for outage in describe_outages()
         if outage.component != Component.WORKERS
     )
@@ -96,6 +108,11 @@ def _find_problems() -> tuple[PanelProblem, ...]:
         return outages
     cause, advice = translate(state.cause), translate(state.advice)
     return (PanelProblem(state.status, cause, advice), *outages)
+
+
+def _as_problem(outage: OutageNotice) -> PanelProblem:
+    next_step = f"{outage.next_step} {outage.command}".rstrip()
+    return PanelProblem(outage.component, outage.cause, next_step)
 
 
 def _launcher_address() -> str:

@@ -22,7 +22,12 @@ from clusters.queries.accounts import ROLES
 from clusters.queries.alerts.listing import AlertCounts, alert_counts
 from clusters.queries.exports import Export
 from clusters.queries.health.summaries import HealthSummaryView
-from clusters.queries.outages import OutageNotice, describe_outages
+from clusters.queries.outages import (
+    OutageNotice,
+    describe_outages,
+    is_development_server,
+)
+from clusters.queries.panel_status import is_in_container
 from clusters.queries.provisioning.previews import PlannedStep
 from clusters.queries.step_titles import format_step
 from clusters.queries.takeover import takeover_notice
@@ -410,7 +415,12 @@ def current_takeover_notice(context: template.Context) -> str:
 @register.simple_tag(takes_context=True)
 def panel_outages(context: template.Context) -> list[OutageNotice]:
     counts = context.get("alert_counts")
-    return [] if counts and not counts.has_panel_outage else describe_outages()
+    if counts and not counts.has_panel_outage and not is_development_server():
+        return []
+    return describe_outages()
+
+
+register.simple_tag(is_in_container, name="panel_in_container")
 
 
 @register.simple_tag

@@ -69,6 +69,10 @@ def choose_port(port_file: Path) -> int:
     return port
 
 
+def command(home: Home) -> tuple[str, ...]:
+    return (find_binary(), str(home.broker / "valkey.conf"))
+
+
 def configure(home: Home) -> tuple[str, ...]:
     """Write the broker's configuration and URL, and return its command line.
 
@@ -76,13 +80,14 @@ def configure(home: Home) -> tuple[str, ...]:
     """
     password = get_or_create_secret(home.broker / "password")
     port = choose_port(home.broker / "port")
-    configuration = home.broker / "valkey.conf"
     write_private(
-        configuration,
+        home.broker / "valkey.conf",
         CONFIGURATION.format(port=port, password=password, folder=home.broker),
     )
-    write_private(home.broker_url, f"redis://:{password}@127.0.0.1:{port}/0")
-    return (find_binary(), str(configuration))
+    url = f"redis://:{password}@127.0.0.1:{port}/0"
+    if url != home.embedded_broker_url():  # `runserver` reloads when the file changes
+        write_private(home.broker_url, url)
+    return command(home)
 
 
 def is_ready(home: Home) -> bool:

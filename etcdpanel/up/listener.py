@@ -13,22 +13,24 @@ LOOPBACK = ("127.0.0.1", "::1", "localhost")
 BACKLOG = 2048
 
 
-def listen(bind: str, port: int) -> socket.socket:
+def listen(bind: str, port: int, *, command: str = "run") -> socket.socket:
     try:
         family = socket.getaddrinfo(bind, port, type=socket.SOCK_STREAM)[0][0]
         return socket.create_server((bind, port), family=family, backlog=BACKLOG)
     except OSError as error:
         raise LaunchError(
-            explain_bind_error(bind, port, error), code=EXIT_PORT_TAKEN
+            explain_bind_error(bind, port, error, command), code=EXIT_PORT_TAKEN
         ) from error
 
 
-def explain_bind_error(bind: str, port: int, error: OSError) -> str:
+def explain_bind_error(
+    bind: str, port: int, error: OSError, command: str = "run"
+) -> str:
     if error.errno == errno.EADDRINUSE:
         return (
             f"Port {port} on {bind} is taken{describe_port_owner(port)}.\n"
             f"Stop it, or choose another port: "
-            f"ETCDPANEL_PORT={port + 1} {format_invocation('run')}"
+            f"ETCDPANEL_PORT={port + 1} {format_invocation(command)}"
         )
     if error.errno == errno.EACCES:
         return f"Port {port} needs root. Choose one above 1023 with ETCDPANEL_PORT."

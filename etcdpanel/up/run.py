@@ -9,7 +9,7 @@ from etcdpanel import env
 from etcdpanel import home as panel_home
 from etcdpanel.broker_support import unsupported_broker_warning
 from etcdpanel.home import Home
-from etcdpanel.installation import ROOT, format_invocation
+from etcdpanel.installation import IS_CONTAINER, format_invocation
 from etcdpanel.up import broker, listener, process_specs
 from etcdpanel.up.child import last_lines
 from etcdpanel.up.console import LaunchError, print_error, say
@@ -27,7 +27,6 @@ BROKER_SECONDS = 10.0
 READY_SECONDS = 60.0
 # If web crashes this often before its first response, retrying will not help.
 MAX_STARTUP_CRASHES = 3
-IS_CONTAINER = (ROOT / ".image").exists()  # the Dockerfile creates it
 
 
 @dataclass(frozen=True)

@@ -29,7 +29,19 @@ def exit_if_newer(applied: Iterable[str]) -> None:
 
 def check_schema(connection: Any) -> None:
     """Check one of Django's connections. An empty database passes."""
+    exit_if_newer(_read_applied(connection))
+
+
+def is_migrated(connection: Any) -> bool:
+    """Return whether the database has this version's last migration."""
+    applied = _read_applied(connection)
+    exit_if_newer(applied)
+    return max(list_migrations()) in applied
+
+
+def _read_applied(connection: Any) -> set[str]:
     with connection.cursor() as cursor:
-        if "django_migrations" in connection.introspection.table_names(cursor):
-            cursor.execute(APPLIED_MIGRATIONS)
-            exit_if_newer(name for (name,) in cursor.fetchall())
+        if "django_migrations" not in connection.introspection.table_names(cursor):
+            return set()
+        cursor.execute(APPLIED_MIGRATIONS)
+        return {name for (name,) in cursor.fetchall()}

@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 from contextlib import suppress
+from pathlib import Path
 from types import SimpleNamespace
 
 import docker.errors
@@ -25,8 +26,9 @@ LOG_LINES = "200"
 class Compose:
     """One Compose project on the old engine."""
 
-    def __init__(self) -> None:
+    def __init__(self, folder: Path = ROOT) -> None:
         engine = dependencies.engine("old")
+        self.folder = folder
         self.project = unique("stack")
         self._filter = {"label": f"com.docker.compose.project={self.project}"}
         self.port = free_port()
@@ -44,12 +46,15 @@ class Compose:
             "ETCDPANEL_DOCKER_SOCKET": engine.removeprefix("unix://"),
         }
 
+    def command(self, *arguments: str) -> list[str]:
+        options = ("-p", self.project, "-f", "docker-compose.dev.yml")
+        return [str(dependencies.compose_binary()), *options, *arguments]
+
     def __call__(self, *arguments: str, seconds: float = SECONDS) -> str:
-        files = ("-f", "docker-compose.dev.yml")
         done = subprocess.run(
-            [dependencies.compose_binary(), "-p", self.project, *files, *arguments],
+            self.command(*arguments),
             env=self.environment,
-            cwd=ROOT,
+            cwd=self.folder,
             capture_output=True,
             text=True,
             timeout=seconds,
@@ -132,6 +137,14 @@ class Stack(PanelClient):
         psql = ("exec", "-T", "postgres", "psql", "--username=etcdpanel", "-At")
         facts = self.compose(*psql, "--command", CLUSTER_FACTS % f"'{name}'")
         return json.loads(facts.strip() or "{}").get("probed_at", 0)
+
+
+def require_images() -> None:
+    client = engine_client()
+    found = client.images.list("postgres:15")  # the last one that the part builds
+    client.close()
+    command = "tests/testbed/up stack-images"
+    dependencies.require(found or None, "no images for the Compose stack", command)
 
 
 def _image_id() -> str | None:

@@ -14,7 +14,7 @@ from tests.scenarios.panels import (
     remove_containers,
     unique,
 )
-from tests.scenarios.stack import Compose, Stack
+from tests.scenarios.stack import Compose, Stack, require_images
 from tests.up.panels import until
 
 LINE = "3.6"
@@ -22,11 +22,7 @@ LINE = "3.6"
 
 @pytest.fixture(scope="module")
 def compose():
-    client = engine_client()
-    found = client.images.list("postgres:15")  # the last one that the part builds
-    client.close()
-    command = "tests/testbed/up stack-images"
-    dependencies.require(found or None, "no images for the Compose stack", command)
+    require_images()
     compose = Compose()
     compose.build()
     try:
@@ -129,11 +125,18 @@ def test_only_the_worker_has_the_docker_socket(compose):
     assert found == {"web": "no", "worker": "yes", "beat": "no"}
 
 
-def test_etcdpanel_command_works_in_the_container(compose):
-    inside = ("exec", "-T", "web", "etcdpanel")
+@pytest.mark.parametrize("service", ["web", "worker"])
+def test_etcdpanel_command_works_in_the_container(compose, service):
+    inside = ("exec", "-T", service, "etcdpanel")
 
     assert "Home of this panel: /var/lib/etcdpanel" in compose(*inside, "help")
     assert "NAME" in compose(*inside, "list-stores")
+
+
+def test_a_user_who_cannot_open_the_home_gets_no_traceback(compose):
+    with pytest.raises(AssertionError, match="cannot open /var/lib/etcdpanel") as error:
+        compose("exec", "-T", "--user", "root", "web", "etcdpanel", "cluster", "list")
+    assert "Traceback" not in str(error.value)
 
 
 def test_worker_joins_and_leaves_the_cluster_network(stack, name):

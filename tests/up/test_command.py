@@ -185,6 +185,12 @@ def test_manage_py_prints_the_django_version(etcdpanel):
     assert output.strip() == django.get_version()
 
 
+def test_manage_py_test_names_the_command_that_runs_the_tests(etcdpanel):
+    done = etcdpanel("test", "clusters", program=("manage.py",))
+    assert (done.returncode, done.stdout) == (2, "")
+    assert "`make test`" in done.stderr
+
+
 def test_manage_py_is_the_same_command(etcdpanel):
     output = etcdpanel("create_cluster", "--help", program=["manage.py"]).stdout
 

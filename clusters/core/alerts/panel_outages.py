@@ -50,6 +50,16 @@ START_WORKER = say(
     "Start the workers' services, or “etcdpanel worker” with this panel's user and "
     "settings. If a worker is running, read its log."
 )
+START_BESIDE_SERVER = say(
+    "Start one in another terminal, in the same folder and with the same ETCDPANEL_ "
+    "variables as runserver:"
+)
+START_SERVICE = say("Start its service. If that is running, read its log.")
+REDIS_SILENT = say("The Redis server in ETCDPANEL_REDIS_URL does not respond.")
+START_REDIS_OR_UNSET = say(
+    "Start that server, for example with redis-server. Or unset the variable, and "
+    "restart runserver and the worker, which then runs its own broker:"
+)
 CHECK_DATABASE = say(
     "Check the server or file in ETCDPANEL_DATABASE_URL. The panel reconnects by "
     "itself."

@@ -17,8 +17,12 @@ from tests.stored_channels import store_channel
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
 
 
-def test_a_new_panel_awaits_its_first_worker():
-    assert check_workers()
+def test_a_new_panel_awaits_its_first_worker_only_for_a_while():
+    assert not check_workers()
+    assert current_outages() == {}
+
+    Outage.objects.update(started_at=timezone.now() - timedelta(minutes=1))
+    assert list(current_outages()) == ["workers"]
 
 
 @pytest.mark.parametrize(("age", "is_awake"), [(0, False), (30, True)])

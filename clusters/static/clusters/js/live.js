@@ -1,7 +1,7 @@
 // Polls for updates while the page is visible. `data-live` may name the URL to poll.
 
 import { fetchFragment, fragmentUrl } from "./connection.js";
-import { apply } from "./fragments.js";
+import { apply, morph } from "./fragments.js";
 
 // Updates the browser tab's title on pages where it changes.
 function showTitle(root) {
@@ -33,4 +33,16 @@ export function pollForUpdates() {
   };
   document.addEventListener("visibilitychange", () => document.hidden || poll());
   again();
+}
+
+// Removes the notice of an outage when it ends, also from pages without live updates.
+export function watchOutages() {
+  const notices = document.getElementById("outages");
+  if (!notices) return;
+  setInterval(async () => {
+    if (document.hidden || !notices.childElementCount) return;
+    const html = await fetchFragment(notices.dataset.source);
+    const fresh = new DOMParser().parseFromString(html ?? "", "text/html").getElementById("outages");
+    if (fresh) morph(notices, fresh);
+  }, 5000);
 }

@@ -5,7 +5,7 @@ import { loadConnectDrawer } from "./connect_drawer.js";
 import { enableCopyButtons } from "./copy.js";
 import { rememberExampleChoice } from "./example_choice.js";
 import { issueCertificates } from "./issue_certificate.js";
-import { pollForUpdates } from "./live.js";
+import { pollForUpdates, watchOutages } from "./live.js";
 import { enterLocalTimes, showLocalTimes } from "./local_times.js";
 import { showNewestLines } from "./logs.js";
 import { closeMenusOnLeave } from "./menus.js";
@@ -27,6 +27,7 @@ rememberExampleChoice();
 issueCertificates();
 submitOnce();
 pollForUpdates();
+watchOutages();
 // The server does not know the anchor to return to after a switch of the language.
 document.addEventListener("submit", ({ target, submitter }) => {
   const next = submitter?.name === "language" && target.elements.next;
