@@ -78,6 +78,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "clear-alarms": Verb("clear_alarms"),
         "set": Verb("change_cluster"),
         "set-connection": Verb("change_connection"),
+        "set-bind-address": Verb("set_bind_address"),
         "downgrade": Verb("downgrade_cluster"),
         "dismiss": Verb("dismiss_checkup"),
         "undismiss": Verb(

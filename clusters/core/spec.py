@@ -113,6 +113,7 @@ class MemberSpec:
     has left permanently. `is_stopped` means a user stopped it, so it stays stopped.
 
     `tls` is set while a rolling change has given it another state than the cluster's.
+    `bind_address` is set from its turn in a change of the bind address to the end.
 
     A member of an external cluster has no host, and its ports mean nothing. The panel
     reaches it at `external_url`, or not at all if that is empty.
@@ -134,6 +135,7 @@ class MemberSpec:
     tls: TlsState | None = None
     external_url: str = ""
     advertised_host: str = ""
+    bind_address: str = ""
 
     @property
     def waits_to_join(self) -> bool:
@@ -192,6 +194,8 @@ class ClusterSpec:
     - `copies_first`: a SafetySnapshot value
     - `moves`: each member that moves, with the new member that succeeds it
     - `publishes`: each member that changes its `published_address`, with the new one
+    - `next_bind_address`: the bind address at the end of a rolling change
+    - `rebinds`: the address fields that this change gives each member, by its name
     - `waits_for_clients`: the operation pauses before an endpoint closes
     - `tls_rounds`: the TLS states that all members get in turn
     """
@@ -229,6 +233,8 @@ class ClusterSpec:
     copies_first: str = SafetySnapshot.NO
     moves: tuple[tuple[str, str], ...] = ()
     publishes: tuple[tuple[str, str], ...] = ()
+    next_bind_address: str = ""
+    rebinds: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     waits_for_clients: bool = False
     tls: TlsState = NO_TLS
     server_names: tuple[str, ...] = ()
@@ -327,12 +333,10 @@ class ClusterSpec:
         return any(member.published_address for member in self.members)
 
     def as_published(self) -> Self:
-        """Return the definition with the addresses in `publishes` applied."""
-        addresses = dict(self.publishes)
-        members = tuple(
-            replace(m, published_address=addresses.get(m.name, m.published_address))
-            for m in self.members
-        )
+        """Return the definition with `publishes` and `rebinds` applied."""
+        published = {name: {"published_address": to} for name, to in self.publishes}
+        changes = {**published, **self.rebinds}
+        members = tuple(replace(m, **changes.get(m.name, {})) for m in self.members)
         return replace(self, members=members)
 
     def tls_of(self, member: MemberSpec) -> TlsState:
@@ -396,13 +400,19 @@ class ClusterSpec:
 
     def address_of(self, member: MemberSpec) -> str:
         """Return the IP address at which clients reach the member's ports."""
-        return member.published_address or self.dial_address
+        bound = self.requested_bind_address(member)
+        return member.published_address or (LOOPBACK if bound == ANY_ADDRESS else bound)
+
+    def requested_bind_address(self, member: MemberSpec) -> str:
+        """Return the cluster's bind address, or the member's own while it changes."""
+        return member.bind_address or self.bind_address
 
     def bind_address_of(self, member: MemberSpec) -> str:
         """Return the IP address to which the member's ports are bound on its host."""
-        if self.bind_address == ANY_ADDRESS:  # also for an address behind NAT
+        bound = self.requested_bind_address(member)
+        if bound == ANY_ADDRESS:  # also for an address behind NAT
             return ANY_ADDRESS
-        return member.published_address or self.bind_address
+        return member.published_address or bound
 
     @property
     def dial_address(self) -> str:
@@ -450,13 +460,15 @@ class ClusterSpec:
         """Serialize, omitting newer fields if empty, to keep old hashes."""
         values = asdict(self)
         newer = ("moves", "publishes", "waits_for_clients", "server_names")
-        for name in (*newer, "tls_rounds", "absent", "compares_log"):
+        rolling = ("tls_rounds", "next_bind_address", "rebinds")
+        for name in (*newer, *rolling, "absent", "compares_log"):
             if not values[name]:
                 del values[name]
         if self.tls == NO_TLS:
             del values["tls"]
         for member in values["members"]:
-            for name in ("published_address", "tls", "external_url", "advertised_host"):
+            addresses = ("published_address", "advertised_host", "bind_address")
+            for name in (*addresses, "tls", "external_url"):
                 if not member[name]:
                     del member[name]
         return values

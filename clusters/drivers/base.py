@@ -159,8 +159,13 @@ class HostDriver(Protocol):
         """Report whether the host is usable and what it provides; never raises."""
         ...
 
-    def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
-        """Map each of the ports that cannot be bound to its owner, if known."""
+    def busy_ports(
+        self, address: str, ports: Iterable[int], besides: str = ""
+    ) -> Mapping[int, str]:
+        """Map each of the ports that cannot be bound to its owner, if known.
+
+        For 0.0.0.0, whatever listens only on the address `besides` does not count.
+        """
         ...
 
 

@@ -99,8 +99,10 @@ class MemoryDriver:
         names: dict[str, str] = self._call("names_on_network", network)
         return names
 
-    def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
-        busy = self._call("busy_ports", address, list(ports))
+    def busy_ports(
+        self, address: str, ports: Iterable[int], besides: str = ""
+    ) -> Mapping[int, str]:
+        busy = self._call("busy_ports", address, list(ports), besides)
         return {int(port): owner for port, owner in busy.items()}
 
     def is_inside(self, network: str) -> bool | None:

@@ -22,12 +22,14 @@ Blocked = Mapping[Endpoint, Blockage]
 class ProbeSpec:
     """A temporary stand-in for members: it accepts connections on `listen`.
 
-    `image` is the members' image, on hosts that run containers.
+    `image` is the members' image, on hosts that run containers. Unless it `answers`,
+    such a probe only holds the ports.
     """
 
     name: str
     listen: tuple[Endpoint, ...] = ()
     image: str = ""
+    answers: bool = True
 
 
 @runtime_checkable

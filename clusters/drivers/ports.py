@@ -3,20 +3,43 @@
 import errno
 import socket
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 
 import psutil
 
 from clusters.core.errors import BackendError
-from clusters.core.spec import LOOPBACK
+from clusters.core.network.urls import is_loopback
+from clusters.core.spec import ANY_ADDRESS, LOOPBACK
 from clusters.core.text import say
 
 
-def taken_ports(address: str, ports: Iterable[int]) -> Mapping[int, str]:
-    """Map each port that cannot be bound to its owner, or to "" if unknown."""
-    taken = [port for port in dict.fromkeys(ports) if not _can_bind(address, port)]
+def taken_ports(
+    address: str, ports: Iterable[int], besides: str = ""
+) -> Mapping[int, str]:
+    """Map each port that cannot be bound to its owner, or to "" if unknown.
+
+    For 0.0.0.0, whatever listens only on the address `besides` does not count.
+    """
+    is_partial = address == ANY_ADDRESS and bool(besides)
+    addresses = _list_addresses() - {besides} if is_partial else {address}
+    taken = [
+        port
+        for port in dict.fromkeys(ports)
+        if not all(_can_bind(one, port) for one in addresses)
+    ]
     if not taken:
         return {}
-    return dict.fromkeys(taken, "") | _find_owners(frozenset(taken))
+    return dict.fromkeys(taken, "") | _find_owners(frozenset(taken), besides)
+
+
+def _list_addresses() -> set[str]:
+    """Return the interfaces' IPv4 addresses, and the loopback ones that are in use."""
+    interfaces = (one for found in psutil.net_if_addrs().values() for one in found)
+    addresses = {one.address for one in interfaces if one.family == socket.AF_INET}
+    with suppress(psutil.Error):
+        bound = (one.laddr.ip for one in psutil.net_connections("tcp4") if one.laddr)
+        addresses.update(filter(is_loopback, bound))
+    return addresses
 
 
 def free_port() -> int:
@@ -44,7 +67,7 @@ def _can_bind(address: str, port: int) -> bool:
     return True
 
 
-def _find_owners(ports: frozenset[int]) -> dict[int, str]:
+def _find_owners(ports: frozenset[int], besides: str) -> dict[int, str]:
     """Map each local port to the process using it; macOS reports this only to root."""
     try:
         connections = psutil.net_connections("tcp")
@@ -52,8 +75,8 @@ def _find_owners(ports: frozenset[int]) -> dict[int, str]:
         return {}
     holders: dict[int, int] = {}
     for connection in connections:
-        port = connection.laddr.port if connection.laddr else 0
-        if port not in ports or connection.pid is None:
+        address, port = connection.laddr or ("", 0)
+        if port not in ports or connection.pid is None or address == besides:
             continue
         # Prefer the listening process to its clients.
         if connection.status == psutil.CONN_LISTEN or port not in holders:

@@ -39,8 +39,67 @@ from clusters.queries.advisory import report_advisory
 from clusters.queries.texts import translate
 
 
-class ActionCommand(ProvisioningCommand):
+class SubmittingCommand(ProvisioningCommand):
     """Submits a cluster action; with `--dry-run` it only prints the plan."""
+
+    def add_submission_arguments(
+        self, parser: CommandParser, action: ClusterAction
+    ) -> None:
+        add_accept(parser)
+        if action.may_need_confirm:
+            parser.add_argument(
+                "--confirm",
+                default="",
+                metavar="NAME",
+                help=_("the name to type as confirmation, for scripts"),
+            )
+        parser.add_argument(
+            "--dry-run",
+            action="store_true",
+            help=_("print the plan and change nothing"),
+        )
+        super().add_arguments(parser)
+
+    def submit(self, args: Namespace, call: ActionCall) -> ExitCode:
+        plan = call.preview()
+        if args.dry_run:
+            return show_change(self, args, plan)
+        if isinstance(plan, Replacement) and plan.risk and not args.json:
+            self.print_line(plan.risk)
+        confirm = getattr(args, "confirm", "")
+        typed = "" if confirm else self._typed(args, plan)
+        if not args.json and all(problem.can_accept for problem in plan.problems):
+            self.report_client_notes(args, plan.client_notes)  # before any question
+        operation = with_accepted_warnings(
+            self,
+            args,
+            lambda codes: call.submit(
+                self.actor,
+                accept=codes,
+                confirm=confirm or typed,
+                previewed=plan.fingerprint if typed else "",
+                generation=plan.generation,
+            ),
+            _("Replace it anyway? [y/N] ")
+            if call.action.kind == OperationKind.REPLACE
+            else _("Do it anyway? [y/N] "),
+        )
+        return self.report_operation(args, operation)
+
+    def _typed(self, args: Namespace, plan: ActionPlan) -> str:
+        """Prompt for the name that confirms the plan, if a user can answer."""
+        name = plan.word if isinstance(plan, MemberChange) else ""
+        is_rejected = any(not problem.can_accept for problem in plan.problems)
+        if not name or is_rejected or args.json or not is_interactive(self):
+            return ""
+        for line in change_lines(plan):
+            self.print_line(line)
+        self.client_notes = plan.client_notes
+        return self.ask(_("Type %s to confirm: ") % name)
+
+
+class ActionCommand(SubmittingCommand):
+    """The command of one declared action."""
 
     action: ClassVar[ClusterAction]
     token_scope = TokenScope.CLUSTER
@@ -70,20 +129,7 @@ class ActionCommand(ProvisioningCommand):
             _add_options(parser)
         if action.edits_settings:
             _add_container_settings(parser)
-        add_accept(parser)
-        if action.may_need_confirm:
-            parser.add_argument(
-                "--confirm",
-                default="",
-                metavar="NAME",
-                help=_("the name to type as confirmation, for scripts"),
-            )
-        parser.add_argument(
-            "--dry-run",
-            action="store_true",
-            help=_("print the plan and change nothing"),
-        )
-        super().add_arguments(parser)
+        self.add_submission_arguments(parser, action)
 
     def run(self, args: Namespace) -> ExitCode:
         action = self.action
@@ -96,41 +142,7 @@ class ActionCommand(ProvisioningCommand):
             options=_options(args) if action.takes_options else {},
             container=_container_settings(args) if action.edits_settings else {},
         )
-        plan = call.preview()
-        if args.dry_run:
-            return show_change(self, args, plan)
-        if isinstance(plan, Replacement) and plan.risk and not args.json:
-            self.print_line(plan.risk)
-        confirm = getattr(args, "confirm", "")
-        typed = "" if confirm else self._typed(args, plan)
-        if not args.json and all(problem.can_accept for problem in plan.problems):
-            self.report_client_notes(args, plan.client_notes)  # before any question
-        operation = with_accepted_warnings(
-            self,
-            args,
-            lambda codes: call.submit(
-                self.actor,
-                accept=codes,
-                confirm=confirm or typed,
-                previewed=plan.fingerprint if typed else "",
-                generation=plan.generation,
-            ),
-            _("Replace it anyway? [y/N] ")
-            if action.kind == OperationKind.REPLACE
-            else _("Do it anyway? [y/N] "),
-        )
-        return self.report_operation(args, operation)
-
-    def _typed(self, args: Namespace, plan: ActionPlan) -> str:
-        """Prompt for the name that confirms the plan, if a user can answer."""
-        name = plan.word if isinstance(plan, MemberChange) else ""
-        is_rejected = any(not problem.can_accept for problem in plan.problems)
-        if not name or is_rejected or args.json or not is_interactive(self):
-            return ""
-        for line in change_lines(plan):
-            self.print_line(line)
-        self.client_notes = plan.client_notes
-        return self.ask(_("Type %s to confirm: ") % name)
+        return self.submit(args, call)
 
 
 def action_command(module: str) -> type[ActionCommand]:
@@ -214,6 +226,8 @@ def change_json(preview: MemberChange | Replacement) -> dict[str, Any]:
     internal = {"newcomers", "request", "places", "fingerprint", "impact"}
     if isinstance(preview, MemberChange) and preview.kind != OperationKind.MOVE:
         internal.add("moves")
+    if isinstance(preview, MemberChange) and preview.kind != OperationKind.BIND:
+        internal.add("bind")
     problems = [
         {"code": p.code, "message": translate(p.text), "can_accept": p.can_accept}
         for p in preview.problems
@@ -245,6 +259,7 @@ def change_lines(
         yield from format_table([(_("VERSION"), _("REASON"), _("ROLLBACK")), *rows])
     yield from (f"{each.name}: {each.old} -> {each.new}" for each in preview.settings)
     if isinstance(preview, MemberChange):
+        yield from _bind_lines(preview)
         yield from move_lines(preview)
     elif preview.risk:
         yield preview.risk
@@ -255,6 +270,16 @@ def change_lines(
         yield f"{problem.code}: {place}{translate(problem.text)}"
     if preview.text:
         yield preview.text
+
+
+def _bind_lines(preview: MemberChange) -> Iterator[str]:
+    if (bind := preview.bind) is None:
+        return
+    if not bind.is_changing:
+        yield _("The members have these addresses already, so none restarts.")
+    yield from bind.lines
+    yield _("Endpoints now: %s") % ", ".join(bind.endpoints_before)
+    yield _("Endpoints afterwards: %s") % ", ".join(bind.endpoints_after)
 
 
 def move_lines(preview: MemberChange) -> Iterator[str]:

@@ -13,6 +13,7 @@ from clusters.management.base import ExitCode
 from clusters.management.next_step import finish_lines
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.tables import format_table, member_table
+from clusters.models.operation import OperationKind
 from clusters.queries import OperationProgress, PlanPreview
 from clusters.queries.clusters.client_commands import member_list_for_terminal
 
@@ -23,11 +24,9 @@ class ProvisioningCommand(OperationStartCommand):
     def print_success(self, progress: OperationProgress) -> None:
         page = queries.cluster_page(progress.cluster)
         self.print_line(f"{page.name}: {progress.explanation}")
-        for line in (
-            page.reachability,
-            *finish_lines(page),
-            *member_table(page.members),
-        ):
+        if progress.kind != OperationKind.BIND:  # whose result says it
+            self.print_line(page.reachability)
+        for line in (*finish_lines(page), *member_table(page.members)):
             self.print_line(line)
         self.print_line(member_list_for_terminal(page, self.terminal.search_path()))
 

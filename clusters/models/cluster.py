@@ -236,6 +236,10 @@ class Member(models.Model):
     advertised_host = models.CharField(
         max_length=253, default="", db_default="", editable=False
     )
+    # Set while the cluster's bind address changes
+    bind_address = models.GenericIPAddressField(
+        _("bind address"), null=True, editable=False
+    )
     aliases = models.JSONField(
         _("aliases on the network"), default=list, blank=True, editable=False
     )
@@ -302,6 +306,7 @@ class Member(models.Model):
             is_stopped=self.stopped_at is not None,
             published_address=self.published_address or "",
             advertised_host=self.advertised_host,
+            bind_address=self.bind_address or "",
             tls=member_tls_from_json(self.tls),
         )
 

@@ -68,6 +68,7 @@ class OperationKind(models.TextChoices):
     START = "start", _("start a member")
     RESTART = "restart", _("restart members")
     CONFIGURE = "configure", _("change options")
+    BIND = "bind", _("change the bind address")
     UPGRADE = "upgrade", _("upgrade")
     DOWNGRADE = "downgrade", _("downgrade")
     ENABLE_TLS = "enable_tls", _("enable TLS")

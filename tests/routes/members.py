@@ -39,6 +39,9 @@ row("downgrade/", get(VIEWER), post(OPERATOR, "cluster.downgrade"))
 row("options/", get(VIEWER),
     post(OPERATOR, "cluster.change_options", {"options.log_level": "warn"},
         fills_form=False))
+row("bind-address/", get(VIEWER),
+    post(OPERATOR, "cluster.change_bind_address", {"bind_address": "127.0.0.2"},
+        fills_form=False))
 row("members/add/", get(VIEWER), post(OPERATOR, "member.add"))
 row("members/<str:member>/replace/", get(VIEWER), post(OPERATOR, "member.replace"))
 row("members/<str:member>/remove/", get(VIEWER), post(OPERATOR, "member.remove"))
@@ -70,6 +73,8 @@ row("upgrade/",
 row("downgrade/", post(OPERATOR, "cluster.downgrade", {"version": "3.6"}))
 row("options/",
     post(OPERATOR, "cluster.change_options", {"options": {"log_level": "warn"}}))
+row("bind-address/",
+    post(OPERATOR, "cluster.change_bind_address", {"bind_address": "127.0.0.2"}))
 row("fix-space/", post(OPERATOR, "cluster.fix_space"))
 row("resize/", post(OPERATOR, "cluster.resize", {"size": 5}))
 row("adopt/", post(OPERATOR, "cluster.adopt_members", prepare=given.outdated))

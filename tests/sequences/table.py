@@ -10,6 +10,7 @@ from tests.sequences.snapshots import Snapshot
 from tests.sequences.steps import (
     authentication,
     backups,
+    bind_address,
     change_log,
     damage,
     external,
@@ -154,6 +155,13 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(
         members.options, "configure", HEALTHY, lambda w: [100, 5000], 1, ROLLING
+    ),
+    StepDefinition(
+        bind_address.bind,
+        "bind",
+        HEALTHY,
+        lambda w: ["all", "one"] if on_machines(w) else ["one"],
+        interruptions=(*ROLLING, "reboot"),
     ),
     StepDefinition(
         members.upgrade,

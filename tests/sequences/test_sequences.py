@@ -90,6 +90,18 @@ RUNS = {
         sequence="fill fix-space:raise+cancel@50 fix-space:keep fill "
         "fix-space:raise+kill-worker@50 fix-space:keep+pause@50",
     ),
+    "bind addresses": Run(
+        host="processes",
+        tls=True,
+        checks_choices=False,
+        sequence="record bind:one+kill-worker@40 restore-revision bind:one+cancel@60 "
+        "bind:one+pause@40 undo resize:1 bind:one resize:3",
+    ),
+    "bind addresses on Docker": Run(
+        host="docker",
+        checks_choices=False,
+        sequence="snapshot bind:one+kill-worker@50 restore:1 bind:one+cancel@50",
+    ),
     "power loss": Run(
         host="processes", tls=True, checks_choices=False, sequence="power-loss"
     ),
@@ -128,7 +140,8 @@ def test_a_sequence_keeps_the_guarantees(name, tmp_path):
 ON_MACHINES = {
     "machines": Run(
         host="machines",
-        sequence="power-off:1 snapshot reconnect drain:1 partition:2 reconnect",
+        sequence="power-off:1 snapshot reconnect bind:all drain:1 bind:one partition:2 "
+        "reconnect",
     ),
     "engines": Run(
         host="engines",

@@ -51,6 +51,7 @@ class World:
         self.version = next(iter(host.releases))
         self.members: dict[str, str] = {}  # HOST:PORT by name
         self.member_hosts: dict[str, str] = {}
+        self.next_endpoints: list[str] = []  # while the bind address changes
         self.down: dict[str, str] = {}  # "stopped", "frozen", "lost" or AWAY, by name
         self.quota = self.first_quota = 0
         self.is_full = False
@@ -70,8 +71,8 @@ class World:
         self.is_cut_over_undone: bool | None = None
         self.deferred: list[GuaranteeError] = []  # reported when the sequence ends
         self.known_keys = KeyModel()
-        self.writer = Writer(self.endpoints, self.known_keys)
-        self.watcher = Watcher(self.endpoints)
+        self.writer = Writer(self._client_endpoints, self.known_keys)
+        self.watcher = Watcher(self._client_endpoints)
         self.snapshots = Snapshots(rest, folder, host.releases)
 
     def create(self, megabytes: int, *, tls: bool = False) -> None:
@@ -179,6 +180,10 @@ class World:
     def endpoints(self) -> list[Endpoint]:
         everyone = [Endpoint(at, self.files) for at in self.members.values()]
         return list(self.serving().values()) or everyone
+
+    def _client_endpoints(self) -> list[Endpoint]:
+        following = [Endpoint(at, self.files) for at in self.next_endpoints]
+        return [*self.endpoints(), *following]
 
     def read(self) -> Contents:
         return call(self.endpoints()[0], Connection.read)

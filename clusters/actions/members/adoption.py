@@ -107,6 +107,7 @@ def _save_member(cluster: Cluster, member: MemberSpec, ordinal: int) -> Member:
         "host": Host.objects.get(name=member.host),
         "address": member.address or None,
         "published_address": member.published_address or None,
+        "bind_address": member.bind_address or None,
         "tls": member.tls.as_json() if member.tls else None,
     }
     if not member.is_stopped:

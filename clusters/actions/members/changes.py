@@ -162,6 +162,8 @@ def serialize_change_request(
         request["source"] = change_request.source
     if change_request.wait_for_clients:
         request["wait_for_clients"] = True
+    if change_request.bind_address:
+        request["bind_address"] = change_request.bind_address
     if change_request.ca_digest:
         request["supplied_ca"] = change_request.ca_digest
     return request
@@ -186,6 +188,7 @@ def get_change_request(operation: Operation) -> ChangeRequest:
         no_snapshot=request.get("no_snapshot", False),
         keep_options=request.get("keep_options", False),
         source=request.get("source", ""),
+        bind_address=request.get("bind_address", ""),
         wait_for_clients=request.get("wait_for_clients", False),
     )
 

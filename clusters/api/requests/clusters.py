@@ -66,7 +66,7 @@ def create_body(request: ClusterRequest) -> dict[str, Any]:
 
 # These take effect at once, without an operation.
 _IMMEDIATE_FIELDS = {"hands_off", "replace_after", "free_space_days", "server_names"}
-MEMBER_SETTING_FIELDS = {"options", *SETTINGS}
+MEMBER_SETTING_FIELDS = {"options", "bind_address", *SETTINGS}
 
 
 class ChangeBody(ContainerBody):
@@ -79,13 +79,20 @@ class ChangeBody(ContainerBody):
         "Members restart one at a time. Cannot be combined with automatic maintenance "
         "settings.",
     )
+    bind_address = StrictCharField(
+        required=False,
+        help_text="The new bind address. Members restart one at a time. Cannot be "
+        "combined with other changes. For a dry run, use `bind-address/`.",
+    )
     accept = StringListField(
-        required=False, help_text="With options: codes of warnings to accept."
+        required=False,
+        help_text="With options or a bind address: codes of warnings to accept.",
     )
     confirm = StrictCharField(
         required=False,
         allow_blank=True,
-        help_text="With options: the cluster's name, if you accept breaks_quorum.",
+        help_text="With options or a bind address: the cluster's name, if you accept "
+        "breaks_quorum.",
     )
 
     hands_off = StrictBooleanField(
@@ -131,6 +138,12 @@ class ChangeBody(ContainerBody):
             )
             raise ValidationError({name: [without_options] for name in extra})
         member_fields = sorted(attrs.keys() & MEMBER_SETTING_FIELDS)
+        others = attrs.keys() & (MEMBER_SETTING_FIELDS | _IMMEDIATE_FIELDS)
+        if "bind_address" in attrs and len(others) > 1:
+            message = _("Change the bind address in a request of its own.")
+            raise ValidationError(
+                {"bind_address": [ErrorDetail(str(message), "not_alone")]}
+            )
         if member_fields and attrs.keys() & _IMMEDIATE_FIELDS:
             not_alone = ErrorDetail(
                 str(_("Change the options in a request of their own.")), "not_alone"

@@ -122,9 +122,9 @@ class Cluster(ClusterApiView):
     @extend_schema(
         operation_id="change_cluster",
         summary="Change etcd options, container settings or automatic maintenance",
-        description="Changes to `options`, `image`, `memory`, `cpus` or `labels` are "
-        "applied to one member at a time, as an operation (202). If a member fails to "
-        "start, all changes are rolled back.",
+        description="Changes to `options`, `image`, `memory`, `cpus`, `labels` or "
+        "`bind_address` are applied to one member at a time, as an operation (202). If "
+        "a member fails to start, all changes are rolled back.",
         parameters=[IDEMPOTENCY_KEY],
         request=ChangeBody,
         responses={200: ClusterAnswer, 202: ACCEPTED},
@@ -140,8 +140,12 @@ class Cluster(ClusterApiView):
                 changes.pop("options", {}),
                 pop_container_settings(changes),
             )
+            address = changes.pop("bind_address", "")
             change_request = ChangeRequest(
-                kind=OperationKind.CONFIGURE, options=options, container=container
+                kind=OperationKind.BIND if address else OperationKind.CONFIGURE,
+                options=options,
+                container=container,
+                bind_address=address,
             )
             actor = self.get_actor(idempotency_key(request))
             return accepted_response(

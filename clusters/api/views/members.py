@@ -20,6 +20,10 @@ from clusters.api.requests.members import (
     pop_container_settings,
 )
 from clusters.api.responses.base import Answer, serialize, serialize_many
+from clusters.api.responses.bind_address import (
+    BindAddressAnswer,
+    JudgedBindAddressAnswer,
+)
 from clusters.api.responses.clusters import MemberAnswer
 from clusters.api.responses.moves import JudgedMoveAnswer, MoveAnswer
 from clusters.api.responses.plans import (
@@ -45,6 +49,7 @@ from clusters.models.operation import OperationKind
 _PLAN_ANSWERS: dict[str, tuple[type[Answer], type[Answer]]] = {
     OperationKind.REPLACE: (ReplacementAnswer, JudgedReplacementAnswer),
     OperationKind.MOVE: (MoveAnswer, JudgedMoveAnswer),
+    OperationKind.BIND: (BindAddressAnswer, JudgedBindAddressAnswer),
     OperationKind.ENABLE_TLS: (TlsChangeAnswer, JudgedTlsChangeAnswer),
     OperationKind.ROTATE_CA: (TlsChangeAnswer, JudgedTlsChangeAnswer),
 }

@@ -94,7 +94,7 @@ class Pause(ApiView):
         operation_id="pause_operation",
         summary="Pause an operation before the next member",
         description="For operations that change one member after the other: upgrade, "
-        "downgrade, configure, restart, resize, move, defragment, free_space and "
+        "downgrade, configure, bind, restart, resize, move, defragment, free_space and "
         "fix_space. It waits "
         "without a time limit; until it ends, the cluster takes no other operation.",
         request=None,

@@ -113,7 +113,7 @@ def derive_running_spec(spec: ClusterSpec, found: FoundResources) -> ClusterSpec
     result = with_computed_size(
         replace(configured, members=tuple(_members(configured, found)))
     )
-    result = _with_tls(result, found)
+    result = _with_tls(_with_own_bind_addresses(result, found), found)
     return replace(result, old_data=_unused_volumes(spec, result, found))
 
 
@@ -146,6 +146,21 @@ def with_stand_in_cas(spec: ClusterSpec, stand_in: TlsState) -> ClusterSpec:
 
     states = {member.name: complete(spec.tls_of(member)) for member in spec.members}
     return _with_member_states(replace(spec, tls=complete(spec.tls)), states)
+
+
+def _with_own_bind_addresses(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
+    """Apply the addresses of members that a change of the bind address left apart."""
+
+    def adopt(member: MemberSpec) -> MemberSpec:
+        one = found.members.get(member.name)
+        if one is None:
+            return member
+        shared, bound = replace(member, bind_address=""), one.config.bind_address
+        if spec.bind_address_of(shared) != bound:
+            return replace(member, bind_address=bound)
+        return member if one.is_recorded else shared
+
+    return replace(spec, members=tuple(map(adopt, spec.members)))
 
 
 def _with_tls(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:

@@ -411,6 +411,42 @@ CLUSTER_ACTIONS = (
         ),
     ),
     ClusterAction(
+        command="set_bind_address",
+        kind="bind",
+        path="bind-address/",
+        url_name="cluster_bind_address",
+        body_name="BindAddressBody",
+        may_need_confirm=True,
+        label=say("Change who connects…"),
+        summary=say("Change the bind address: open a cluster to other machines."),
+        details=say(
+            "Members restart one at a time and keep their IDs. A dry run lists the "
+            "ports that open and the endpoints that clients lose."
+        ),
+        examples=("shop 192.0.2.10 --dry-run", "shop 127.0.0.1 --wait"),
+        arguments=(
+            Argument(
+                name="bind_address",
+                label=say("Bind address"),
+                help=say(
+                    "An address of the members' machine, 0.0.0.0 for all of them, or "
+                    "127.0.0.1 for only the machine itself."
+                ),
+                metavar="ADDRESS",
+                positional=True,
+                required=True,
+            ),
+        ),
+        page=PageText(
+            title=say("Change who connects to {name}"),
+            description=say(
+                "Members restart one at a time with the new bind address, the leader "
+                "last. If one does not start, all changes are rolled back."
+            ),
+            button=say("Change the bind address"),
+        ),
+    ),
+    ClusterAction(
         command="upgrade_cluster",
         kind="upgrade",
         path="upgrade/",

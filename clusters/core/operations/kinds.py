@@ -14,6 +14,12 @@ from clusters.core.backups.drill import DRILL
 from clusters.core.health.status import ClusterState
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan
+from clusters.core.plan.bind_address import (
+    bind_rollback_target,
+    plan_bind_address,
+    plan_bind_rollback,
+    with_next_bind_address,
+)
 from clusters.core.plan.drill import plan_drill
 from clusters.core.plan.external import plan_connect, plan_disconnect
 from clusters.core.plan.lifecycle import plan_create, plan_removal, plan_repair
@@ -445,6 +451,25 @@ OPERATIONS: dict[str, OperationRules] = {
         has_data=True,
         rollback=_OPTIONS_ROLLBACK,
         progress_message=say("Members with the new options: {done} of {total}."),
+        pauses_health_checks=False,
+    ),
+    "bind": OperationRules(
+        planner=plan_bind_address,
+        target=with_next_bind_address,
+        deadline_minutes=60,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Change the bind address of {name}", name=name),
+        watch_label=say("Watch the members restart"),
+        audit_action="cluster.change_bind_address",
+        has_data=True,
+        rollback=RollbackRules(
+            planner=plan_bind_rollback,
+            target=bind_rollback_target,
+            cancelled_advice=say(
+                "All members were rolled back to their previous addresses."
+            ),
+        ),
+        progress_message=say("Members on the new address: {done} of {total}."),
         pauses_health_checks=False,
     ),
     "upgrade": OperationRules(

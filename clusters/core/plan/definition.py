@@ -38,6 +38,8 @@ def apply_step(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> Clus
         return replace(spec, options=spec.rounds[following])
     if step.kind == StepKind.COMMIT_TLS:
         return _with_tls(spec, step, result)
+    if step.kind == StepKind.COMMIT_ADDRESS and not step.host:
+        return _with_bind_address(spec, result["bind_address"])
     if step.kind == StepKind.REMOVE_OLD_DATA:
         remaining = (old for old in spec.old_data if old.volume != step.target)
         return replace(spec, old_data=tuple(remaining))
@@ -55,6 +57,17 @@ def _after_member_step(
     return with_computed_size(
         with_member(spec, _member_after_step(spec, member, step, result))
     )
+
+
+def _with_bind_address(spec: ClusterSpec, address: str) -> ClusterSpec:
+    """A member that a rollback had to skip keeps the address that it has."""
+    members = tuple(
+        replace(m, bind_address="")
+        if m.name in spec.named and m.bind_address == address
+        else m
+        for m in spec.members
+    )
+    return replace(spec, bind_address=address, members=members)
 
 
 def _with_tls(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> ClusterSpec:

@@ -12,7 +12,8 @@ from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Step, StepKind, member_step
 from clusters.core.plan.definition import with_member
 from clusters.core.plan.endpoints import client_wait_steps
-from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.plan.lifecycle import get_start_step_kinds
+from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import say
 
 
@@ -23,19 +24,23 @@ def publish_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step
         new = replace(old, published_address=address)
         after = with_member(spec, new)
         yield from client_wait_steps(spec, after)
-        yield from _member_steps(spec, old, new, observed)
+        yield from address_steps(spec, old, new, observed)
         spec = after
 
 
-def _member_steps(
+def address_steps(
     spec: ClusterSpec, old: MemberSpec, new: MemberSpec, observed: ObservedCluster
 ) -> Iterator[Step]:
+    """Yield the remaining steps until a member serves with the addresses of `new`."""
     cause = say("switching to {endpoint}", endpoint=spec.endpoint(new))
     host = observed.hosts.get(old.host)
     exists = host is not None and spec.instance(old) in host.instances
-    is_recreated = _addresses(spec, old) != _addresses(spec, new)
+    is_recreated = get_launch_addresses(spec, old) != get_launch_addresses(spec, new)
+    is_peer = old.role != Role.PROXY
     if exists and is_recreated:
-        yield member_step(old, StepKind.HAND_OVER, say("shortens the pause in writes"))
+        if is_peer:
+            reason = say("shortens the pause in writes")
+            yield member_step(old, StepKind.HAND_OVER, reason)
         yield member_step(old, StepKind.STOP_MEMBER, cause)
         yield member_step(
             old, StepKind.REMOVE_MEMBER, say("recreating the member (data is kept)")
@@ -44,15 +49,17 @@ def _member_steps(
         yield member_step(old, StepKind.COMMIT_ADDRESS, say("the member keeps its ID"))
     if is_recreated or not exists:
         yield member_step(old, StepKind.CREATE_MEMBER, cause)
-    yield member_step(old, StepKind.START_MEMBER, cause)
-    cause = say("peers reach it at {url}", url=spec.peer_url(new))
-    yield member_step(old, StepKind.UPDATE_PEER_URL, cause)
-    yield member_step(old, StepKind.AWAIT_MEMBER, say("the member must serve again"))
+    start, wait = get_start_step_kinds(old)
+    yield member_step(old, start, cause)
+    if is_peer:
+        cause = say("peers reach it at {url}", url=spec.peer_url(new))
+        yield member_step(old, StepKind.UPDATE_PEER_URL, cause)
+    yield member_step(old, wait, say("the member must serve again"))
     if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
         yield member_step(old, StepKind.SET_RESTART_POLICY, cause)
 
 
-def _addresses(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+def get_launch_addresses(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     """Return the addresses in the member's launch settings."""
     return spec.bind_address_of(member), spec.peer_url(member), spec.client_url(member)

@@ -13,6 +13,7 @@ from clusters.core.backups.retention import RetentionRule
 from clusters.core.etcd.releases import Version
 from clusters.core.hosts.container_settings import SETTINGS, with_settings
 from clusters.core.maintenance import DEFAULT_MIN_BYTES, DEFAULT_PERCENT
+from clusters.core.members.bind_address import normalize_bind_address
 from clusters.core.provisioning.fields import DISCOVERY_FIELDS
 from clusters.core.reconfiguration.options import apply_option_changes
 from clusters.core.rollouts.fields import SCHEDULE_FIELDS, THRESHOLDS, WINDOW
@@ -28,7 +29,7 @@ _NOT_EXPORTED = ("url", "token", "addresses")
 # No operation changes these.
 FIXED = frozenset(
     {
-        *("bootstrap", "extra_members", "cluster_token", "bind_address", "network"),
+        *("bootstrap", "extra_members", "cluster_token", "network"),
         *("member_names", "member_aliases", "client_ports", "peer_ports", "discovery"),
         "advertised_hosts",
     }
@@ -137,8 +138,10 @@ def _pair_plain(
     # Each restore in place generates another token, which earlier exports include.
     tokens = (spec.token if spec.snapshot else "", wanted.get("cluster_token", ""))
     token = () if any(_is_generated(spec, t) for t in tokens) else ("cluster_token",)
-    for name in ("bootstrap", *token, "bind_address", "network"):
+    for name in ("bootstrap", *token, "network"):
         yield name, current[name], wanted.get(name) or current[name]
+    address = normalize_bind_address(wanted.get("bind_address") or spec.bind_address)
+    yield "bind_address", spec.bind_address, address
     if "server_names" in wanted:
         names = normalize_server_names(wanted["server_names"])
         yield "server_names", sorted(spec.server_names), sorted(names)

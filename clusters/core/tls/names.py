@@ -18,7 +18,7 @@ def server_names(
     spec: ClusterSpec, member: MemberSpec, machine_address: str = ""
 ) -> tuple[str, ...]:
     """Return the names at which clients may dial the member."""
-    on_all_interfaces = spec.bind_address == ANY_ADDRESS
+    on_all_interfaces = spec.bind_address_of(member) == ANY_ADDRESS
     names = [
         *peer_names(spec, member),
         *member.aliases,

@@ -53,7 +53,7 @@ def iter_container_names(container: Mapping[str, Any], network: str) -> Iterator
 
 
 def published_ports(
-    client: Client, address: str, ports: Iterable[int]
+    client: Client, address: str, ports: Iterable[int], besides: str = ""
 ) -> Mapping[int, str]:
     """Map each of the ports that a running container publishes to its owner."""
     wanted = set(ports)
@@ -64,6 +64,7 @@ def published_ports(
         if port.get("PublicPort") in wanted
         and port["Type"] == "tcp"
         and _overlap(port.get("IP", ""), address)
+        and not (besides and port.get("IP") == besides)
     }
 
 

@@ -159,14 +159,16 @@ class DockerInspector:
         with self._engine.use_client() as client:
             return in_use.names_taken(client, network)
 
-    def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
+    def busy_ports(
+        self, address: str, ports: Iterable[int], besides: str = ""
+    ) -> Mapping[int, str]:
         wanted = tuple(ports)
         with self._engine.use_client() as client:
-            published = in_use.published_ports(client, address, wanted)
+            published = in_use.published_ports(client, address, wanted, besides)
         if not self._engine.connect().is_local:
             return published
         others = [port for port in wanted if port not in published]
-        return {**taken_ports(address, others), **published}
+        return {**taken_ports(address, others, besides), **published}
 
     def is_inside(self, network: str) -> bool | None:
         joined = self.joined_networks()

@@ -32,6 +32,8 @@ from clusters.drivers.paths import (
 from clusters.drivers.restore_support import FAST_ELECTION, STANDALONE_FLAGS
 
 _DEFAULT_NETWORK = "bridge"
+# Nothing in a probe listens there.
+_CLOSED_PORT = 9
 # etcd logs this once its listeners are open.
 _LISTENING = b"starting an etcd server"
 _START_SECONDS = 20.0
@@ -63,7 +65,8 @@ class PathProbeMixin(DockerInspector, DirectDialer):
                     body, probe.name
                 )
                 client.start(probe.name)
-                return not probe.listen or _await_listening(client, probe.name)
+                is_ready = not (probe.listen and probe.answers)
+                return is_ready or _await_listening(client, probe.name)
             except docker.errors.APIError as error:
                 if translate_api_error(error).code in {
                     "port_in_use",
@@ -136,7 +139,7 @@ def _build_body(probe: ProbeSpec, network: str) -> dict[str, Any]:
         *FAST_ELECTION,
         *STANDALONE_FLAGS,
     ]
-    port = f"{CLIENT_PORT}/tcp"
+    port = f"{CLIENT_PORT if probe.answers else _CLOSED_PORT}/tcp"
     bindings = [{"HostIp": one.host, "HostPort": str(one.port)} for one in probe.listen]
     body = container_specs.build_isolated_body(probe.image, command)
     body["ExposedPorts"] = {port: {}}

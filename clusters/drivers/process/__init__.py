@@ -192,8 +192,10 @@ class ProcessDriver:
                 for n, metadata in owned
             )
 
-    def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
-        return taken_ports(address, ports)
+    def busy_ports(
+        self, address: str, ports: Iterable[int], besides: str = ""
+    ) -> Mapping[int, str]:
+        return taken_ports(address, ports, besides)
 
     def free_bytes(self, volume: str) -> int | None:
         return free_disk_space(self.data_dir(volume))

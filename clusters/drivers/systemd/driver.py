@@ -77,8 +77,10 @@ class SystemdDriver(PathProbeMixin):
     def measure_disk(self) -> DiskMeasurement:
         return volumes.measure_disk(self.shell)
 
-    def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
-        return find_busy_ports(self.shell, address, ports)
+    def busy_ports(
+        self, address: str, ports: Iterable[int], besides: str = ""
+    ) -> Mapping[int, str]:
+        return find_busy_ports(self.shell, address, ports, besides)
 
     def find_objects(
         self, installation: str

@@ -26,7 +26,7 @@ _USER = re.compile(r"uid:(\d+)")
 
 
 def find_busy_ports(
-    shell: RemoteShell, address: str, ports: Iterable[int]
+    shell: RemoteShell, address: str, ports: Iterable[int], besides: str = ""
 ) -> Mapping[int, str]:
     """Map each port that cannot be bound to its owner, or to "" if unknown."""
     wanted = frozenset(ports)
@@ -36,15 +36,15 @@ def find_busy_ports(
     own = {*_ADDRESS.findall("\n".join(output.all("address"))), ANY_ADDRESS}
     if address not in own and not address.startswith("127."):
         raise _address_error(shell.ssh.label, address, own)
-    if not find_owners(output.all("listener"), address, wanted):
+    if not find_owners(output.all("listener"), address, wanted, besides):
         return {}
     # Only root sees the processes of other users.
     output = shell.run(_LISTENERS._replace(root=True))
-    return find_owners(output.all("listener"), address, wanted)
+    return find_owners(output.all("listener"), address, wanted, besides)
 
 
 def find_owners(
-    listeners: Sequence[str], address: str, ports: frozenset[int]
+    listeners: Sequence[str], address: str, ports: frozenset[int], besides: str = ""
 ) -> dict[int, str]:
     """Return the owners of the ports, from the output of `ss`."""
     owners = {}
@@ -54,7 +54,7 @@ def find_owners(
             continue
         # `ss` prints `*` for a socket of both IP versions, and `::` for IPv6 only.
         bound = found[1].removeprefix("::ffff:")
-        covers_it = address == ANY_ADDRESS and ":" not in bound
+        covers_it = address == ANY_ADDRESS and ":" not in bound and bound != besides
         if covers_it or bound in {address, ANY_ADDRESS, "*"}:
             owners[int(found[2])] = _describe_owner(line)
     return owners

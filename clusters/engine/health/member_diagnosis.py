@@ -89,7 +89,7 @@ def diagnose_member_address(
     """
     used = member.published_address
     if not used and cause == "address_not_here":
-        used = row.cluster.bind_address
+        used = row.bind_address or row.cluster.bind_address
     is_usable = observed.hosts[member.host].facts.usable
     if not (used and is_usable) or cause in _NOT_ABOUT_ADDRESSES:
         return {}
@@ -121,7 +121,9 @@ def diagnose_down_member(
             "{host} no longer has {address}. Set the host's advertise address to its "
             "new one, or give the machine the old one back.",
             host=row.host.name,
-            address=row.published_address or row.cluster.bind_address,
+            address=row.published_address
+            or row.bind_address
+            or row.cluster.bind_address,
         ).as_json()
     loops = status == MemberStatus.CRASH_LOOP
     if loops and cached and not facts["cause"] and _age(cached) <= CAUSE_LIFETIME:

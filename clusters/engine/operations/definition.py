@@ -6,9 +6,11 @@ from typing import Any
 from django.db.models import F, Q
 from django.utils import timezone
 
+from clusters.core.clients.locations import ClientLocation, widest_location
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.examination import Examination
 from clusters.core.hosts.container_settings import SETTINGS
+from clusters.core.hosts.validation import PUBLISHED_BEYOND_LOOPBACK
 from clusters.core.plan import StepKind
 from clusters.core.plan.definition import apply_step, with_member
 from clusters.core.plan.restore import collect_old_data
@@ -147,6 +149,8 @@ def _save_definition(
     if spec.ticket.attach_on != before.ticket.attach_on:
         cluster.ticket = cluster.ticket | {"attach_on": spec.ticket.attach_on}
     _request_base(cluster, before, spec)
+    if record.kind == StepKind.COMMIT_ADDRESS and not record.host:
+        _save_bind_address(operation, cluster, spec)
     cluster.size = spec.size
     cluster.options = dict(spec.options)
     cluster.version, cluster.image = spec.version, spec.image
@@ -158,9 +162,20 @@ def _save_definition(
         update_fields=[
             *("old_data", "etcd_id", "size", "options", "version", *SETTINGS),
             *("token", "snapshot", "earlier", "bind_address", "ticket", "generation"),
-            "tls",
+            *("tls", "accepted"),
         ]
     )
+
+
+def _save_bind_address(
+    operation: Operation, cluster: Cluster, after: ClusterSpec
+) -> None:
+    """Store the address, and whether the risk of an open cluster is accepted."""
+    cluster.bind_address, code = after.bind_address, PUBLISHED_BEYOND_LOOPBACK
+    is_new = not operation.ending and code in operation.request.get("accept", ())
+    is_open = widest_location(after) == ClientLocation.REMOTE
+    kept = [code] if is_open and (is_new or code in cluster.accepted) else []
+    cluster.accepted = [*(one for one in cluster.accepted if one != code), *kept]
 
 
 def _request_base(cluster: Cluster, before: ClusterSpec, after: ClusterSpec) -> None:
@@ -278,5 +293,6 @@ def _get_location_fields(member: MemberSpec) -> dict[str, Any]:
         "address": member.address or None,
         "published_address": member.published_address or None,
         "advertised_host": member.advertised_host,
+        "bind_address": member.bind_address or None,
         **ports,
     }

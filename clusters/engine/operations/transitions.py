@@ -270,6 +270,7 @@ def _build_end_entry(
         reason = (
             describe_result(row.kind, row.request)
             or _advise_spread(row)
+            or _describe_access(row)
             or row.rules.success
             or _describe_key_restore(row)
             or summarize_repair(row)
@@ -338,6 +339,12 @@ def _advise_spread(row: Operation) -> Text:
         name=spec.name,
     )
     return say("{first} {then}", first=row.rules.success, then=advice)
+
+
+def _describe_access(row: Operation) -> Text:
+    """Return where clients reach the cluster after a change of the bind address."""
+    is_bind = row.kind == OperationKind.BIND
+    return Text.from_json(row.request["result"]) if is_bind else NOTHING
 
 
 def _describe_key_restore(row: Operation) -> Text:

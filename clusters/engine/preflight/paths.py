@@ -49,6 +49,11 @@ class _Machine:
     listening: tuple[MemberSpec, ...]
 
 
+def get_probe_name(job: Job) -> str:
+    """No member or volume has a dot in its name."""
+    return f"{job.spec.name}.probe-{job.backends.installation[:8]}"
+
+
 class PathCheck:
     """One run of the check for a step's target: a member, or the cluster for all."""
 
@@ -60,8 +65,7 @@ class PathCheck:
         self._addresses = {m.host: m.published_address for m in self._members}
         drivers = {host: job.backends.drivers[host] for host in self._addresses}
         self._drivers = {h: d for h, d in drivers.items() if isinstance(d, PathDriver)}
-        # No member or volume has a dot in its name.
-        self._name = f"{spec.name}.probe-{job.backends.installation[:8]}"
+        self._name = get_probe_name(job)
 
     def run(self) -> PathReport:
         """Open the probes, dial, and close them; raise BackendError if a host fails."""

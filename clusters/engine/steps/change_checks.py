@@ -16,6 +16,7 @@ from clusters.core.spec import BootstrapMode, ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.preflight import check_new_members
+from clusters.engine.preflight.bind_address import check_bind_address, close_probes
 from clusters.engine.preflight.discovery import check_discovery
 from clusters.engine.steps.base import StepHandler, evaluate_findings
 from clusters.engine.steps.health import probe_voters_with_retry
@@ -34,10 +35,15 @@ class CheckChange(StepHandler):
     """Check that the cluster has a quorum and that new members can join."""
 
     def observe(self, job: Job) -> tuple[Finding, ...]:
-        return tuple(_findings(job))
+        found = tuple(_findings(job))
+        return found or (tuple(check_bind_address(job)) if job.spec.rebinds else ())
 
     def evaluate(self, job: Job, observed: tuple[Finding, ...]) -> Outcome | None:
         return evaluate_findings(observed, job.accepted)
+
+    def abandon(self, job: Job) -> None:
+        if job.spec.rebinds:
+            close_probes(job)
 
 
 def _findings(job: Job) -> Iterator[Finding]:

@@ -22,16 +22,21 @@ from clusters.engine.steps.membership import (
 class CommitAddress(StepHandler):
     """Store a member's new address while it has no instance on the former one.
 
-    Its ID is stored too, because it can no longer be derived from the peer URL.
+    Its ID is stored too, because it can no longer be derived from the peer URL. Without
+    a host, the step stores the cluster's bind address.
     """
 
     def evaluate(self, job: Job, observed: None) -> Outcome | None:
+        if not job.step.host:
+            result = {"bind_address": job.spec.next_bind_address}
+            return Done(message=job.step.cause, result=result)
+        new = job.spec.as_published().member(job.member.name)
         result = {
-            "published_address": dict(job.spec.publishes)[job.member.name],
+            **job.spec.rebinds.get(new.name, {}),
+            "published_address": new.published_address,
             "etcd_id": as_hex_or_empty(job.spec.member_id(job.member)),
         }
-        endpoint = job.spec.endpoint(job.spec.as_published().member(job.member.name))
-        text = say("its endpoint is {endpoint}", endpoint=endpoint)
+        text = say("its endpoint is {endpoint}", endpoint=job.spec.endpoint(new))
         return Done(message=text, result=result)
 
 

@@ -1,4 +1,4 @@
-"""Change a cluster's automation settings or server names from the command line."""
+"""Change a cluster's bind address, automation settings or server names."""
 
 from argparse import Namespace
 from dataclasses import asdict
@@ -9,16 +9,22 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
+from clusters.actions.members.declared import ActionCall
+from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.quantities import DAY, MINUTE
-from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.base import ExitCode
 from clusters.management.durations import NEVER, interval
+from clusters.management.member_changes import SubmittingCommand
+
+_BIND = ACTION_BY_COMMAND["set_bind_address"]
 
 
-class Command(PanelCommand):
+class Command(SubmittingCommand):
     """Changes only the settings that are given."""
 
-    help = gettext_noop("Change automatic repair, maintenance or server names.")
+    help = gettext_noop("Change the bind address, automation or server names.")
     examples = (
+        "shop --bind-address 192.0.2.10 --dry-run",
         "shop --replace-after 15m",
         "shop --repair off",
         "shop --server-name etcd.example.com",
@@ -57,17 +63,24 @@ class Command(PanelCommand):
             action="store_true",
             help=_("remove all extra server names"),
         )
+        parser.add_argument(
+            "--bind-address",
+            metavar="ADDRESS",
+            help=_(
+                "an address of the members' machine, 0.0.0.0 for all of them, or "
+                "127.0.0.1; members restart one at a time"
+            ),
+        )
+        self.add_submission_arguments(parser, _BIND)
 
     def run(self, args: Namespace) -> ExitCode:
         changes = _parse_changes(args)
-        if not changes:
-            raise CommandError(
-                _(
-                    "Specify a change: --repair, --replace-after, --free-space or "
-                    "--server-name."
-                ),
-                returncode=ExitCode.BAD_INPUT,
-            )
+        if error := _find_usage_error(args, changes):
+            raise CommandError(error, returncode=ExitCode.BAD_INPUT)
+        if args.bind_address is not None:
+            values = {"bind_address": args.bind_address}
+            call = ActionCall(action=_BIND, cluster=args.name, values=values)
+            return self.submit(args, call)
         actions.change_cluster(self.actor, args.name, changes)
         page = queries.cluster_page(args.name, scope=self.actor.scope)
         if args.json:
@@ -93,6 +106,17 @@ class Command(PanelCommand):
                 _("Compaction and defragmentation run every %s days") % days
             )
         return ExitCode.DONE
+
+
+def _find_usage_error(args: Namespace, changes: dict[str, Any]) -> str:
+    if args.bind_address is not None:
+        return _("Change the bind address in a request of its own.") if changes else ""
+    if not changes:
+        return _(
+            "Specify a change: --bind-address, --repair, --replace-after, --free-space "
+            "or --server-name."
+        )
+    return _("--dry-run works only with --bind-address.") if args.dry_run else ""
 
 
 def _parse_changes(args: Namespace) -> dict[str, Any]:

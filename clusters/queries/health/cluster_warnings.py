@@ -16,9 +16,11 @@ from clusters.core.advice.drills import judge_drills
 from clusters.core.cluster_finding import Finding, RemedyKind, build_warning
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
+from clusters.core.members.bind_notes import describe_interrupted
 from clusters.core.members.tls_notes import describe_unfinished
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Host, Operation
+from clusters.models.operation import OperationKind
 from clusters.queries.advice.backups import all_destinations, load_backups
 from clusters.queries.advice.certificates import load_certificates
 from clusters.queries.advice.host_disks import find_full_disks
@@ -112,7 +114,7 @@ def _is_being_deleted(operation: Operation | None) -> bool:
 
 
 def _own_warnings(cluster: Cluster, operation: Operation | None) -> Iterator[Finding]:
-    """Yield those that the health check stored, and an unfinished TLS change."""
+    """Yield those that the health check stored, and unfinished rolling changes."""
     facts = cluster.observation.cluster_facts if vars(cluster)["is_fresh"] else {}
     for stored in facts.get("host_warnings", ()):
         label, what, do = (Text.from_json(stored[k]) for k in ("label", "what", "do"))
@@ -124,6 +126,9 @@ def _own_warnings(cluster: Cluster, operation: Operation | None) -> Iterator[Fin
         has_tls = cluster.tls or any(member.tls for member in members)
         if has_tls and (found := describe_unfinished(cluster.to_spec(members))):
             yield found
+    is_binding = operation is not None and operation.kind == OperationKind.BIND
+    if not is_binding and any(m.bind_address for m in cluster.members.all()):
+        yield describe_interrupted(cluster.to_spec(cluster.members.all()))
 
 
 def _superseded_members(clusters: Sequence[Cluster]) -> WarningIterator:

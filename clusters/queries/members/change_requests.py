@@ -30,7 +30,7 @@ class ChangeRequest:
 
     A move takes `member`, or all members on the host `source`, to `hosts`; with
     neither, it spreads the members over them. `wait_for_clients` pauses it before each
-    endpoint closes.
+    endpoint closes. `bind_address` is the new one, as the user wrote it.
 
     `finish`, `undo` and `at_once` chose the kind of a TLS change. Its first stage may
     bring the user's own CA, which is never stored with the request.
@@ -51,6 +51,7 @@ class ChangeRequest:
     keep_options: bool = False
     source: str = ""
     wait_for_clients: bool = False
+    bind_address: str = ""
     finish: bool = False
     undo: bool = False
     at_once: bool = False

@@ -54,6 +54,7 @@ from clusters.queries.cluster_rows import (
     release_advisories,
 )
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.members.bind_address import BindChange, bind_fields, build_bind_request
 from clusters.queries.members.change_requests import ChangeContext, ChangeRequest
 from clusters.queries.members.client_notes import impact_fields, load_client_facts
 from clusters.queries.members.confirmation import (
@@ -94,6 +95,7 @@ _NEEDS_NO_QUORUM = {OperationKind.START, OperationKind.REPLACE_CA}
 _REQUEST_BUILDERS = {
     OperationKind.MOVE: build_move_request,
     OperationKind.FIX_SPACE: build_space_request,
+    OperationKind.BIND: build_bind_request,
     **dict.fromkeys(TLS_KINDS, build_stage_request),
 }
 # With fewer members, a single failed disk can lose the data.
@@ -114,7 +116,8 @@ class MemberChange:
     members; `newcomers` are not in the definition yet. `runs` is the current release
     and `marks` its advisories; `version` is the target release, and `way` the path to
     it and on to the newest. `fingerprint` identifies the plan that a user confirms.
-    Only a move has `moves`. `client_notes` and `endpoints` show its `impact`.
+    Only a move has `moves`, and only a change of the bind address has `bind`.
+    `client_notes` and `endpoints` show its `impact`.
     """
 
     cluster: str
@@ -143,6 +146,7 @@ class MemberChange:
     endpoints: EndpointChange = field(default_factory=EndpointChange)
     client_notes: tuple[str, ...] = ()
     impact: ClientImpact = field(default_factory=ClientImpact)
+    bind: BindChange | None = None
 
     @property
     def word(self) -> str:
@@ -241,9 +245,18 @@ def member_change(
     if steps:
         impact = find_client_impact(change.kind, spec, target, steps, clients)
         change = replace(change, **impact_fields(impact))
-    if change_request.kind == OperationKind.MOVE:
+    return _with_own_fields(change, context, is_planned=is_planned)
+
+
+def _with_own_fields(
+    change: MemberChange, context: ChangeContext, *, is_planned: bool
+) -> MemberChange:
+    """Add the fields that only one kind of change has."""
+    if change.kind == OperationKind.MOVE:
         fields = move_fields(context, is_planned=is_planned)
-        return replace(change, leaving=named, **fields)
+        return replace(change, leaving=tuple(change.request["members"]), **fields)
+    if change.kind == OperationKind.BIND and is_planned:
+        return replace(change, **bind_fields(context, change.impact))
     return change
 
 

@@ -34,6 +34,11 @@ def setting_changes(
         (_("Members"), spec.size, size),
         (_("Version"), spec.version, request.get("version_then", spec.version)),
         (_("Image"), spec.image, request.get("image_then") or spec.image),
+        (
+            _("Bind address"),
+            spec.bind_address,
+            request.get("bind_address_then", spec.bind_address),
+        ),
     ]
     options = request.get("options_then", spec.options)
     for name, option in ALL_OPTIONS.items():

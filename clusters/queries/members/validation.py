@@ -39,6 +39,7 @@ from clusters.core.text import say
 from clusters.core.tls.stage_validation import mixed_release_problems
 from clusters.core.tls.stages import Stage
 from clusters.models.operation import OperationKind
+from clusters.queries.members.bind_address import validate_bind_address
 from clusters.queries.members.change_requests import ChangeContext
 from clusters.queries.members.moves import validate_move
 from clusters.queries.members.space import validate_space_fix
@@ -214,6 +215,7 @@ VALIDATORS: Mapping[OperationKind, Callable[[ChangeContext], Iterator[Problem]]]
     OperationKind.START: _validate_start,
     OperationKind.RESTART: _validate_restart,
     OperationKind.CONFIGURE: _validate_configure,
+    OperationKind.BIND: validate_bind_address,
     OperationKind.UPGRADE: _validate_upgrade,
     OperationKind.DOWNGRADE: _validate_downgrade,
     **dict.fromkeys(map(OperationKind, Stage), validate_stage),

@@ -44,6 +44,7 @@ class MemberOperation:
     image: str = ""
     size: int = 0
     hosts: Sequence[str] = ()
+    bind_address: str = ""
 
     def to_request(self) -> ChangeRequest:
         return ChangeRequest(
@@ -54,9 +55,10 @@ class MemberOperation:
             image=self.image,
             size=self.size,
             hosts=tuple(self.hosts),
+            bind_address=self.bind_address,
         )
 
-    def is_in_effect(self, spec: ClusterSpec) -> bool:
+    def is_in_effect(self, spec: ClusterSpec) -> bool:  # noqa: PLR0911 (one per kind)
         """Return whether an earlier change, or a user, has left nothing to do."""
         match self.kind:
             case OperationKind.UPGRADE:
@@ -69,6 +71,8 @@ class MemberOperation:
                 return spec.size == self.size == len(spec.peers)
             case OperationKind.MOVE:
                 return is_spread(spec, list(self.hosts))
+            case OperationKind.BIND:
+                return spec.bind_address == self.bind_address
             case OperationKind.ENABLE_TLS:
                 return spec.tls.mode != TlsMode.OFF
             case _:
@@ -160,6 +164,7 @@ def find_overwritten(
     names = list(SETTINGS_BY_KIND.get(change.kind, ()))
     if isinstance(change, MemberOperation):
         names += [*change.container, *(["options"] if change.options else [])]
+        names += ["bind_address"] if change.bind_address else []
     return [name for name in names if name in before and before[name] != now[name]]
 
 
@@ -171,5 +176,9 @@ def get_title(change: Change) -> Text:
             return say("Change the number of members to {size}", size=change.size)
         case MemberOperation(kind=OperationKind.MOVE):
             return say("Spread the members over {hosts}", hosts=", ".join(change.hosts))
+        case MemberOperation(kind=OperationKind.BIND):
+            return say(
+                "Change the bind address to {address}", address=change.bind_address
+            )
         case _:
             return _TITLES[change.kind]

@@ -210,6 +210,9 @@ class _Planner:
         self._plan_settings()
         self._plan_software()
         self._plan_members()
+        if "bind_address" in found:  # after a move, whose machine may have the address
+            address = found["bind_address"][1]
+            self._add(MemberOperation(OperationKind.BIND, bind_address=address))
         return self._plan_tls()
 
     def _plan_settings(self) -> None:
@@ -329,6 +332,7 @@ class _Planner:
         found = member_change(self._plan.name, change.to_request(), spec=self._spec)
         self._plan.changes.append(change)
         self._plan.problems += [p for p in found.problems if p.code not in unless]
+        self._plan.notes += found.bind.lines if found.bind else ()
         self._add_impact(found.impact)
         if found.leaving:
             text = say("These members leave: {names}.", names=", ".join(found.leaving))

@@ -31,6 +31,7 @@ from clusters.queries import MemberChange, Replacement
 from clusters.queries.members.moves import OPERATION_RUNNING
 from clusters.queries.members.space import with_recommended_options
 from clusters.queries.texts import translate
+from clusters.web.members.bind_form import BindForm
 from clusters.web.option_forms import OptionsForm, SelectedOptionsForm
 from clusters.web.parameters import clean_text, parse_number, text_param
 from clusters.web.responses import (
@@ -88,6 +89,8 @@ def action_page(
     if values.get("size") == 0 and request.method != "POST":
         now = queries.cluster_row(name).size
         values["size"] = next((each for each in SIZES if each > now), SIZES[-2])
+    if action.kind == OperationKind.BIND:
+        values["bind_address"] = BindForm.read(name, data).bind_address
     call = ActionCall(action=action, cluster=name, member=member, values=values)
     is_preview = request.method != "POST" or data.get("intent") == "plan"
     if not is_preview:
@@ -192,6 +195,11 @@ def _takes_snapshot(plan: ActionPlan) -> bool:
     return any(step.kind == StepKind.COPY_FIRST for step in plan.steps)
 
 
+def _changes_nothing(plan: ActionPlan) -> bool:
+    bind = plan.bind if isinstance(plan, MemberChange) else None
+    return bind is not None and not bind.is_changing
+
+
 def _absent_members(call: ActionCall, plan: ActionPlan) -> str:
     """Name the members of a cluster's restart if it restarts only absent ones."""
     if call.action.kind != "restart" or call.member:
@@ -241,8 +249,11 @@ def _render_change(
     if call.values.get("finish") or call.values.get("undo"):
         inputs = []  # only a first stage takes a CA
     stated = [p for p in problems if p.code in action.stated_warnings]
+    data = request.POST if request.method == "POST" else request.GET
+    is_bind = action.kind == OperationKind.BIND
     context = {
         "change": plan,
+        "bind_form": BindForm.read(call.cluster, data) if is_bind else None,
         "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),
         "kind": action.kind,
         "title": _fill_placeholders(text.title, plan),
@@ -267,6 +278,7 @@ def _render_change(
         or any(problem.code == BREAKS_QUORUM for problem in problems),
         "options": options,
         "can_run": bool(plan.steps)
+        and not _changes_nothing(plan)
         and all(problem.can_accept for problem in plan.problems)
         and not (options and options.errors),
         "typed": text_param(request.POST, "confirm"),

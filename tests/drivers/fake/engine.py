@@ -94,11 +94,13 @@ class Engine(VersionLayer):
         volume = self.volumes.get(self.wanted(instance_id).volume)
         return volume is not None and volume.data is not None
 
-    def busy_ports(self, address: str, ports: list[int]) -> dict[int, str]:
+    def busy_ports(
+        self, address: str, ports: list[int], besides: str = ""
+    ) -> dict[int, str]:
         if address in self.paths.unassigned:
             message = f"{address} is not an address of the machine"
             raise FakeEngineError("address_not_here", message)
-        held = self.ports | self._published(address)
+        held = self.ports | self._published(address, besides)
         return {port: held[port] for port in ports if port in held}
 
     def log_tail(self, name: str, lines: int) -> list[str]:
@@ -346,14 +348,14 @@ class Engine(VersionLayer):
             and (data := self.volumes[instance.volume].data) is not None
         ]
 
-    def _published(self, address: str) -> dict[int, str]:
+    def _published(self, address: str, besides: str = "") -> dict[int, str]:
         """Return the holder of each port that cannot be bound on the address."""
         return {
             port: f"container {instance.name}"
             for instance in self.instances.values()
             if instance.state == "running"
             for bound, port in instance.ports.values()
-            if _overlap(bound, address)
+            if _overlap(bound, address) and bound != besides
         }
 
     def at(self, endpoint: str) -> Instance | None:

@@ -1,0 +1,76 @@
+"""Opening a cluster on a real machine to a second machine, and closing it again."""
+
+from tests import tls_clients
+from tests.scenarios.panels import is_healthy
+
+ACCEPT = ["published_beyond_loopback", "breaks_quorum"]
+
+
+def request(site, name, address):
+    body = {"bind_address": address, "accept": ACCEPT, "confirm": name}
+    status, answer = site.client.ask("POST", f"/clusters/{name}/bind-address/", body)
+    assert status == 202, answer
+    return site.client.ended(answer["operation"])
+
+
+def change(site, name, address):
+    done = request(site, name, address)
+    assert done["state"] == "succeeded", done
+    assert not site.client.await_check(name, is_healthy)["drift"]
+    return done
+
+
+def get_ids(site, name):
+    return [member["id"] for member in site.client.members(name)]
+
+
+def test_a_cluster_on_loopback_is_opened_to_a_second_machine(site):
+    server, client = site.machines[1], site.machines[2]  # the first is reached by SSH
+    name = site.create_cluster([server], tls=True)
+    files, ids = (
+        tls_clients.issue(site.client, name, for_gateway=True),
+        get_ids(site, name),
+    )
+    for file in (files.ca, files.certificate, files.key):
+        client.upload(file, f"/tmp/{file.name}")
+    ports = [endpoint.rpartition(":")[2] for endpoint in site.endpoints(name)]
+
+    def count_writes():
+        put = (
+            f"curl --fail --silent --max-time 10 --cacert /tmp/{files.ca.name} "
+            f"--cert /tmp/{files.certificate.name} --key /tmp/{files.key.name} "
+            f"""--data '{{"key": "YQ=="}}' https://{server.address}:"""
+        )
+        return sum(client.succeeds(f"{put}{port}/v3/kv/put") for port in ports)
+
+    assert count_writes() == 0
+    refused = request(site, name, client.address)
+    assert (refused["state"], refused["code"]) == ("rejected", "address_not_here")
+
+    done = change(site, name, server.address)
+
+    assert f"https://{server.address}:{ports[0]}" in done["explanation"]
+    assert count_writes() == 3
+    site.submit("POST", f"/clusters/{name}/snapshots/")
+    change(site, name, "0.0.0.0")
+    assert count_writes() == 3
+    assert request(site, name, client.address)["code"] == "address_not_here"
+    change(site, name, "127.0.0.1")
+    assert (count_writes(), get_ids(site, name)) == (0, ids)
+    site.delete_cluster(name)
+    site.assert_nothing_left(name)
+
+
+def test_a_cluster_on_several_machines_listens_on_all_interfaces(site):
+    name = site.create_cluster()
+    first, ids = site.machine_of(name, "etcd1"), get_ids(site, name)
+    port = site.endpoints(name)[0].rpartition(":")[2]
+    on_loopback = f"curl --fail --silent http://127.0.0.1:{port}/version"
+
+    with site.writing(name):
+        change(site, name, "0.0.0.0")
+        assert first.succeeds(on_loopback)
+        change(site, name, "127.0.0.1")
+
+    assert not first.succeeds(on_loopback)
+    assert get_ids(site, name) == ids
