@@ -15,13 +15,16 @@ from clusters.core.members.bind_address import (
     normalize_bind_address,
     with_bind_address,
 )
-from clusters.core.members.bind_notes import bind_notes, describe_result, list_client_urls
-from clusters.core.members.client_impact import ClientImpact
-from clusters.queries.members.client_notes import impact_fields
+from clusters.core.members.bind_notes import (
+    bind_notes,
+    describe_result,
+    list_client_urls,
+)
 from clusters.core.members.bind_validation import (
     bind_address_errors,
     bind_address_warnings,
 )
+from clusters.core.members.client_impact import ClientImpact
 from clusters.core.members.validation import get_rollout_order, member_host_problems
 from clusters.core.plan.bind_address import get_address_fields
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
@@ -29,6 +32,7 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster
 from clusters.models.load_facts import read_load_facts
 from clusters.queries.members.change_requests import ChangeContext
+from clusters.queries.members.client_notes import impact_fields
 from clusters.queries.members.moves import credential_problems
 from clusters.queries.texts import translate
 

@@ -54,7 +54,11 @@ from clusters.queries.cluster_rows import (
     release_advisories,
 )
 from clusters.queries.hosts.candidates import host_candidates
-from clusters.queries.members.bind_address import BindChange, bind_fields, build_bind_request
+from clusters.queries.members.bind_address import (
+    BindChange,
+    bind_fields,
+    build_bind_request,
+)
 from clusters.queries.members.change_requests import ChangeContext, ChangeRequest
 from clusters.queries.members.client_notes import impact_fields, load_client_facts
 from clusters.queries.members.confirmation import (

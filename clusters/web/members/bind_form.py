@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Self
 
-from django.http import QueryDict
+from django.http import HttpRequest
 
 from clusters.core.clients.advertising import get_machine_address
 from clusters.core.clients.locations import ClientLocation, widest_location
@@ -39,7 +39,7 @@ class BindForm:
         return _ADDRESSES.get(self.who, self.address)
 
     @classmethod
-    def read(cls, name: str, data: QueryDict) -> Self:
+    def read(cls, name: str, request: HttpRequest) -> Self:
         """Read the form. A new one proposes to open a cluster that is on loopback."""
         cluster = find_cluster(name)
         spec, machines = cluster.to_spec(), load_machines(cluster)
@@ -50,6 +50,9 @@ class BindForm:
             current = LOOPBACK
         is_open = widest_location(spec) == ClientLocation.REMOTE
         proposed = current if is_open else own or ANY_ADDRESS
+        data = request.GET
+        if request.method == "POST":  # which must name the address itself
+            data, proposed = request.POST, ""
         written = text_param(data, "bind_address", _MAX_INPUT)
         who = text_param(data, "who")
         if who not in {_MACHINE, _REMOTE, _ALL}:

@@ -89,13 +89,14 @@ def action_page(
     if values.get("size") == 0 and request.method != "POST":
         now = queries.cluster_row(name).size
         values["size"] = next((each for each in SIZES if each > now), SIZES[-2])
-    if action.kind == OperationKind.BIND:
-        values["bind_address"] = BindForm.read(name, data).bind_address
     call = ActionCall(action=action, cluster=name, member=member, values=values)
     is_preview = request.method != "POST" or data.get("intent") == "plan"
     if not is_preview:
         call.authorize(get_actor(request))
     options = None
+    if action.kind == OperationKind.BIND:
+        address = BindForm.read(name, request).bind_address
+        call = replace(call, values={"bind_address": address})
     if action.edits_settings:
         current = queries.cluster_options(name), queries.container_settings(name)
         options = OptionsForm(data, *current)
@@ -249,11 +250,10 @@ def _render_change(
     if call.values.get("finish") or call.values.get("undo"):
         inputs = []  # only a first stage takes a CA
     stated = [p for p in problems if p.code in action.stated_warnings]
-    data = request.POST if request.method == "POST" else request.GET
     is_bind = action.kind == OperationKind.BIND
     context = {
         "change": plan,
-        "bind_form": BindForm.read(call.cluster, data) if is_bind else None,
+        "bind_form": BindForm.read(call.cluster, request) if is_bind else None,
         "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),
         "kind": action.kind,
         "title": _fill_placeholders(text.title, plan),

@@ -80,7 +80,7 @@ def test_a_cluster_with_tls_and_authentication_opens_and_closes(
     clients, ports = body["client_ports"], body["client_ports"] + body["peer_ports"]
     files = tls_clients.issue(driven, name, "app")
     driven.manage("add_etcd_user", name, "app", "--no-password", "--role", "root")
-    driven.manage("enable_auth", name, "--accept", "clients_refused")
+    driven.manage("enable_auth", name, "--create-users")
     ids = list_members("127.0.0.1", clients[0], files).keys()
 
     try:
