@@ -6,7 +6,7 @@ from django.db import migrations, models
 class Migration(migrations.Migration):
 
     dependencies = [
-        ('clusters', '0080_advertised_hosts'),
+        ('clusters', '0081_had_hosts'),
     ]
 
     operations = [
