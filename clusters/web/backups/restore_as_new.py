@@ -33,8 +33,8 @@ from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.previews import ClusterEvaluation
 from clusters.queries.texts import translate
 from clusters.web.option_forms import PREFIX, BaseOptionsForm
-from clusters.web.provisioning.tls_default import OFF, SHOWN_DEFAULT, with_tls_default
-from clusters.web.provisioning.who_connects import (
+from clusters.web.tls_default import OFF, SHOWN_DEFAULT, with_tls_default
+from clusters.web.who_connects import (
     ADDRESS,
     WhoConnects,
     find_open_address,
@@ -103,7 +103,7 @@ def read_form(request: HttpRequest, row: Snapshot | None) -> tuple[str, dict[str
 
     `row` is the snapshot that provides the defaults. Without one, the action refuses.
     """
-    data = request.POST
+    data: QueryDict = request.POST
     if row:
         default, candidates = default_request(row.pk), host_candidates()
         who = _read_who_connects(request, default, candidates)

@@ -22,17 +22,17 @@ from clusters.queries.hosts.candidates import default_host
 from clusters.web.compose.import_forms import KEEP, ImportForm
 from clusters.web.parameters import text_param
 from clusters.web.provisioning.plan_form import BaseProposal, Blocker, plan_differences
-from clusters.web.provisioning.who_connects import (
-    ANSWER,
-    WhoConnects,
-    read_who_connects,
-)
 from clusters.web.responses import (
     INVALID,
     error_context,
     error_status,
     get_actor,
     handle_panel_errors,
+)
+from clusters.web.who_connects import (
+    ANSWER,
+    WhoConnects,
+    read_who_connects,
 )
 
 

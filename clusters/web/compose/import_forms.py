@@ -13,7 +13,7 @@ from clusters.queries import ProvisioningEnvironment
 from clusters.queries.compose.import_preview import ImportView, read_import
 from clusters.queries.texts import translate
 from clusters.web.fields import MultipleValueField
-from clusters.web.provisioning.who_connects import ADDRESS, ANSWER, who_connects_fields
+from clusters.web.who_connects import ADDRESS, ANSWER, who_connects_fields
 
 KEEP = TokenChoice.KEEP.value
 

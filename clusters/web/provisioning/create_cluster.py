@@ -50,7 +50,6 @@ from clusters.web.provisioning.proposals import (
     evaluate_form,
     initial_form_data,
 )
-from clusters.web.provisioning.who_connects import SHOWN_DEFAULTS
 from clusters.web.responses import (
     INVALID,
     error_context,
@@ -58,6 +57,7 @@ from clusters.web.responses import (
     get_actor,
     handle_panel_errors,
 )
+from clusters.web.who_connects import SHOWN_DEFAULTS
 
 EVEN_SIZES = tuple(size for size in range(1, MAX_SIZE) if size not in SIZES)
 

@@ -25,7 +25,7 @@ from clusters.web.provisioning.discovery_fields import (
     discovery_fields,
     discovery_request,
 )
-from clusters.web.provisioning.who_connects import ADDRESS, ANSWER, who_connects_fields
+from clusters.web.who_connects import ADDRESS, ANSWER, who_connects_fields
 
 # These are hidden and ignored while TLS is off.
 _TLS_SETTINGS = ("server_names", *CA_FIELDS)

@@ -22,12 +22,12 @@ from clusters.web.provisioning.forms import PRESELECTED, ClusterForm
 from clusters.web.provisioning.plan_form import BaseProposal, Blocker
 from clusters.web.provisioning.prefill import form_data_from_operation
 from clusters.web.provisioning.settings_summary import summarize_cluster_settings
-from clusters.web.provisioning.tls_default import OFF, SHOWN_DEFAULT, with_tls_default
 from clusters.web.provisioning.version_choices import (
     VersionChoices,
     build_version_choices,
 )
-from clusters.web.provisioning.who_connects import WhoConnects, read_who_connects
+from clusters.web.tls_default import OFF, SHOWN_DEFAULT, with_tls_default
+from clusters.web.who_connects import WhoConnects, read_who_connects
 
 DEFAULT_SIZE = 3
 _MAX_LENGTH = 40
