@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusters.actions.accounts.users import set_viewer
 from clusters.core.external.settings import ConnectionSettings
 from clusters.models import Cluster, Host
 from tests import builders
@@ -238,3 +239,14 @@ def test_a_target_on_loopback_differs_from_a_source_on_the_network(visitor):
     page = visitor.get("/clusters/old/migration/")
     assert difference in page.root.id("differences").text
     assert page.root.id("target-reachability").text.startswith("Only programs on")
+
+
+def test_the_header_links_to_the_change_for_those_who_may(visitor):
+    builders.record_observations(builders.cluster_row("shop"))
+    link = visitor.get("/clusters/shop/").root.id("who-summary").one("a")
+    assert visitor.get(link["href"]).root.one("input", name="bind_address")
+    set_viewer(visitor.user, viewer=True)
+    summary = visitor.get("/clusters/shop/").root.id("who-summary")
+    assert (summary.text, summary.all("a")) == ("same machine and containers", [])
+    store_source()
+    assert not visitor.get("/clusters/old/").root.all(id="who-summary")
