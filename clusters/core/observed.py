@@ -144,6 +144,7 @@ class HostFacts:
     `jump_host_key` are the fingerprints that its SSH servers presented.
     `loopback_id` identifies the interface of its ports on 127.0.0.1, as described in
     `clusters.loopback`. It is "" if the check cannot tell, and None if it did not try.
+    `in_panel_container` means that its members are processes in the panel's container.
     """
 
     usable: bool
@@ -158,6 +159,7 @@ class HostFacts:
     processors: int | None = None
     address: str = ""
     loopback_id: str | None = None
+    in_panel_container: bool = False
     architecture: str = ""
     host_key: str = ""
     jump_host_key: str = ""

@@ -47,6 +47,7 @@ _BY_COMMAND = {
     "etcd-role remove": CommandPage("cluster_auth", say("Users and roles")),
     "etcd-user add": CommandPage("add_etcd_user", say("Add an etcd user")),
     "etcd-user grant-role": _SECURITY,
+    "host set": CommandPage("host", say("Open the host")),
     "key allow-writes": CommandPage("cluster_settings", say("Open the Settings tab")),
     "key copy": CommandPage("cluster_keys", say("Open the Keys tab")),
     "key restore": _RESTORE,

@@ -180,6 +180,7 @@ READS_THAT_CONFLICT = {
     "/api/v1/clusters/{name}/migration/late-writes/conflict/",
     "/api/v1/clusters/{name}/snapshots/{snapshot_id}/comparison/",
     "/api/v1/clusters/{name}/snapshots/{snapshot_id}/diff/",
+    "/api/v1/clusters/{name}/example/",
     "/api/v1/clusters/{name}/repair-commands/",
     "/api/v1/snapshots/{snapshot_id}/restore-commands/",
 }

@@ -261,7 +261,8 @@ def test_wait_prints_each_line_and_then_the_members(create, late_worker, monkeyp
     table = done.out[done.out.index("NAME") :].splitlines()
     assert table[1].split()[:3] == ["etcd1", "ade526d28b1f92f7", "started"]
     assert len({line.index("world") for line in table[1:4]}) == 1
-    assert table[4].startswith("etcdctl --endpoints=127.0.0.1:23791,")
+    assert table[4] == "These endpoints work only on world."
+    assert table[5].startswith("etcdctl --endpoints=127.0.0.1:23791,")
 
 
 def test_terminal_progress_redraws_one_line(create, late_worker, world):

@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusters.core.observed import HostFacts
 from clusters.core.tls_state import INITIAL_TLS
 from clusters.models import Observation, Restriction
 from clusters.models.authorities import create_authority
@@ -146,6 +147,33 @@ def test_the_shortcuts_need_no_etcdctl(visitor, docker):
         "docker exec -it demo-etcd2 etcdctl --user=root put hello world && "
         "docker exec -it demo-etcd2 etcdctl --user=root get hello"
     )
+
+
+def test_a_panel_in_a_container_leads_with_docker_exec(visitor, docker):
+    cluster = builders.cluster_row("demo")
+    facts = HostFacts(usable=True, loopback_id="")
+    Observation.keep("usable", facts.as_json(), host=cluster.members.first().host)
+    root = visitor.get(PATH).root
+    assert root.id("examples-machine").all("pre")[0].text.startswith("docker exec")
+    assert "etcdpanel etcdctl" not in root.text
+
+
+def test_processes_in_the_panels_container_are_offered_to_nobody_else(visitor):
+    host = process_cluster().members.first().host
+    facts = HostFacts(usable=True, in_panel_container=True)
+    Observation.keep("usable", facts.as_json(), host=host)
+    root = visitor.get(PATH).root
+    assert "work only on the panel's container" in root.id("location-machine").text
+    for tab in map(root.id, ("location-container", "location-remote")):
+        assert "processes in the panel's container" in tab.text
+        assert tab.one("a")["href"] == "/clusters/new/"
+
+
+def test_an_unknown_address_links_to_the_host(visitor):
+    process_cluster(bind_address="0.0.0.0")
+    root = visitor.get(PATH).root
+    assert chosen(root) == "machine"
+    assert root.id("location-remote").one("a")["href"] == "/hosts/local/"
 
 
 def test_the_command_prints_only_the_code_on_stdout(visitor, manage, docker):

@@ -10,7 +10,7 @@ from clusters.api.fields import StrictSerializer
 from clusters.api.requests.base import optional_text
 from clusters.api.responses.applications import ClientExampleAnswer
 from clusters.api.responses.base import serialize
-from clusters.api.views.changes import ClusterApiView
+from clusters.api.views.changes import ManagedClusterApiView
 from clusters.queries.applications import find_client_example
 from clusters.queries.clusters.connection_examples import (
     CLIENTS,
@@ -28,7 +28,7 @@ class ClientExampleQuery(StrictSerializer):
     application = optional_text("Fill in this application's user and prefix.")
 
 
-class ClientExample(ClusterApiView):
+class ClientExample(ManagedClusterApiView):
     """What Connect shows."""
 
     reads_can_conflict = True

@@ -75,6 +75,17 @@ def access_by_location(
     remote = _from_another_machine(spec, voters, machines)
     machine = _from_machine(spec, voters, machines, remote)
     container = _from_container(spec, voters, machine, remote)
+    if _in_panel_container(spec, machines) and not remote.endpoints:
+        # Neither the host's network nor another bind address leads into it.
+        remote = LocationAccess(
+            location=ClientLocation.REMOTE,
+            reason=say("The members are processes in the panel's container."),
+            cure=say(
+                "Create a cluster on a Docker or SSH host ({command}).",
+                command="etcdpanel cluster create",
+            ),
+        )
+        container = replace(remote, location=ClientLocation.CONTAINER)
     # A client also follows the URLs of members that it was not given.
     advertised = {spec.advertised_client(member).address for member in voters}
 
@@ -126,6 +137,8 @@ def describe_machine(
     spec: ClusterSpec, machines: Mapping[str, HostCandidate]
 ) -> Text | str:
     """Name the members' machine, which need not be the reader's."""
+    if _in_panel_container(spec, machines):
+        return say("the panel's container")
     if all(host in machines and not machines[host].machine for host in spec.hosts):
         return say("the panel's machine")
     return ", ".join(spec.hosts)
@@ -224,6 +237,13 @@ def _from_container(
         then=say("The container must use the host's network."),
     )
     return replace(machine, location=location, network=HOST_NETWORK, note=note)
+
+
+def _in_panel_container(
+    spec: ClusterSpec, machines: Mapping[str, HostCandidate]
+) -> bool:
+    known = (machines[host].facts for host in spec.hosts if host in machines)
+    return any(facts and facts.in_panel_container for facts in known)
 
 
 def _is_one_machine(spec: ClusterSpec, machines: Mapping[str, HostCandidate]) -> bool:

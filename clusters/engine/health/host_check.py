@@ -45,7 +45,8 @@ def observe_host(
         facts = replace(driver.facts(), repository=wiring.repository_of(host))
         listing = lister(driver, ANY_INSTALLATION) if facts.usable else None
     if HostKind(host.kind).capabilities.local and wiring.may_run_in_container():
-        facts = replace(facts, address="")  # other machines cannot reach a container's
+        # Other machines cannot reach a container's address.
+        facts = replace(facts, address="", in_panel_container=True)
     if not _if_unchanged(host).exists():
         return facts
     facts = _store_identity(host, facts)

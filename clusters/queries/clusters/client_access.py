@@ -7,13 +7,16 @@ from urllib.parse import urlsplit
 
 from clusters.core.clients.locations import describe_machine
 from clusters.core.network.urls import is_loopback
-from clusters.core.request import HostCandidate
 from clusters.core.text import Text, say
-from clusters.loopback import get_loopback_id, is_earlier_boot
+from clusters.loopback import get_loopback_id
 from clusters.models.credentials import LoginLostError
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.detail import ClusterPage, cluster_page
-from clusters.queries.clusters.locations import ClientLocations, load_machines
+from clusters.queries.clusters.locations import (
+    ClientLocations,
+    find_loopback_id,
+    load_machines,
+)
 from clusters.queries.hosts.candidates import build_host_candidates
 from clusters.queries.texts import translate
 from clusters.queries.tls.client_certificates import ca_bundle
@@ -67,7 +70,7 @@ def _managed_access(page: ClusterPage, locations: ClientLocations) -> ClientAcce
         ca=ca_bundle(page.name) if has_tls else "",
         needs_certificate=has_tls,
         note=locations.machine.note if page.loopback_hosts else "",
-        loopback_ids=tuple(map(_get_loopback_id, machines.values())),
+        loopback_ids=tuple(map(find_loopback_id, machines.values())),
         remote_endpoints=locations.remote.urls,
         advertised_urls=tuple(map(spec.client_url, spec.voters)),
         refusal="\n".join(filter(None, refusal)),
@@ -80,7 +83,7 @@ def _external_access(page: ClusterPage) -> ClientAccess:
     via, note = find_cluster(page.name).external.via, ""
     loopback_id = get_loopback_id()
     if via is not None:
-        loopback_id = _get_loopback_id(build_host_candidates([via])[via.name])
+        loopback_id = find_loopback_id(build_host_candidates([via])[via.name])
         note = translate(
             say(
                 "The panel reaches these endpoints through {hosts}. From another "
@@ -112,17 +115,6 @@ def _explain_refusal(name: str, machine: Text | str) -> str:
         machine=machine,
     )
     return translate(text)
-
-
-def _get_loopback_id(host: HostCandidate) -> str:
-    """Return the ID from the host's last check.
-
-    On the panel's machine, members can outlive the panel, and so that check.
-    """
-    recorded, own = host.facts.loopback_id if host.facts else None, get_loopback_id()
-    if not host.machine and (recorded is None or is_earlier_boot(recorded, own)):
-        return own
-    return recorded or ""
 
 
 def _has_tls(urls: Iterable[str]) -> bool:

@@ -4,11 +4,7 @@ import shlex
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 
-from clusters.core.clients.locations import (
-    ClientLocation,
-    describe_access,
-    widest_location,
-)
+from clusters.core.clients.locations import ClientLocation
 from clusters.core.errors import Problem, SpecError
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
@@ -25,11 +21,7 @@ from clusters.queries.clusters.client_commands import (
 from clusters.queries.clusters.container_access import ContainerAccess
 from clusters.queries.clusters.detail import ClusterPage
 from clusters.queries.clusters.etcdctl_shortcuts import Shortcut, etcdctl_shortcuts
-from clusters.queries.clusters.locations import (
-    ClientLocations,
-    LocationView,
-    load_machines,
-)
+from clusters.queries.clusters.locations import ClientLocations, LocationView
 from clusters.queries.texts import translate
 
 LOCATION_TITLES: Mapping[ClientLocation, Text] = {
@@ -97,7 +89,6 @@ class ConnectionExamples:
     """The tabs of Connect, which opens on the location `chosen`."""
 
     cluster: str
-    reachability: str
     chosen: str
     wants_login: bool
     containers: ContainerAccess
@@ -167,7 +158,6 @@ def connection_examples(
 
     return ConnectionExamples(
         cluster=cluster.name,
-        reachability=translate(describe_access(spec, load_machines(row))),
         chosen=_likeliest_location(spec, views),
         wants_login=commands.wants_login,
         containers=cluster.from_containers,
@@ -181,7 +171,7 @@ def _likeliest_location(spec: ClusterSpec, views: ClientLocations) -> str:
 
     Every cluster on Docker admits containers, so that alone is no sign of them.
     """
-    widest = views.get(widest_location(spec))
+    widest = views.get(views.widest)
     has_neighbors = spec.network or any(member.aliases for member in spec.members)
     if widest.location == ClientLocation.CONTAINER and not has_neighbors:
         return ClientLocation.MACHINE.value

@@ -13,6 +13,7 @@ from clusters.core.clients.locations import (
 from clusters.core.etcd.access import Endpoint
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec
+from clusters.loopback import get_loopback_id, is_earlier_boot
 from clusters.models import Cluster
 from clusters.queries.hosts.candidates import build_host_candidates
 from clusters.queries.texts import translate
@@ -58,6 +59,17 @@ def load_machines(cluster: Cluster) -> Mapping[str, HostCandidate]:
     """Return the hosts of a cluster from `find_cluster`, without another query."""
     hosts = {member.host_id: member.host for member in cluster.members.all()}
     return build_host_candidates(hosts.values())
+
+
+def find_loopback_id(host: HostCandidate) -> str:
+    """Return the ID from the host's last check.
+
+    On the panel's machine, members can outlive the panel, and so that check.
+    """
+    recorded, own = host.facts.loopback_id if host.facts else None, get_loopback_id()
+    if not host.machine and (recorded is None or is_earlier_boot(recorded, own)):
+        return own
+    return recorded or ""
 
 
 def client_locations(

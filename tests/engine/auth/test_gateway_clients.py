@@ -3,6 +3,9 @@
 import pytest
 
 from clusters.actions.authentication import read_auth
+from clusters.core.observed import HostFacts
+from clusters.loopback import get_loopback_id
+from clusters.models import Host, Observation
 from tests.engine.conftest import ACTOR
 from tests.etcd_auth import ENABLING_WARNINGS
 from tests.management.conftest import _in_english, manage  # noqa: F401 (fixtures)
@@ -45,6 +48,8 @@ def test_the_command_proceeds_and_warns(create, finish, manage):  # noqa: F811
 
 
 def first_example(operator):
+    facts = HostFacts(usable=True, loopback_id=get_loopback_id())
+    Observation.keep("usable", facts.as_json(), host=Host.objects.get())
     page = operator.get("/clusters/a/connect/")
     return page.root.id("example-machine-panel").text.split(" && ")
 
