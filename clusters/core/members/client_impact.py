@@ -8,7 +8,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from clusters.core.clients.locations import ClientLocation, access_by_location
+from clusters.core.etcd.access import Endpoint
 from clusters.core.members.tls_notes import stage_notes
+from clusters.core.network.urls import is_loopback
 from clusters.core.plan import Plan, StepKind
 from clusters.core.plan.endpoints import (
     EndpointChange,
@@ -165,5 +167,8 @@ def _endpoint_lines(changes: Mapping[ClientLocation, EndpointChange]) -> Iterato
         clients = _CLIENTS[location]
         if lost := ", ".join(change.lost):
             yield say("{clients} lose: {urls}", clients=clients, urls=lost)
+        # Elsewhere, a loopback address may lead to another cluster.
+        if any(is_loopback(Endpoint.from_url(url).host) for url in change.gained):
+            clients = _ONLY_CLIENTS[location]
         if gained := ", ".join(change.gained):
             yield say("{clients} gain: {urls}", clients=clients, urls=gained)

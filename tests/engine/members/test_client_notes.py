@@ -1,5 +1,7 @@
 """Each change says what clients must do, with the same lines in every interface."""
 
+import re
+
 import pytest
 
 from clusters import actions, queries
@@ -9,6 +11,7 @@ from clusters.engine import sweep
 from clusters.models import AuthObservation, Operation, Snapshot
 from clusters.queries import ChangeRequest
 from tests.engine.conftest import ACTOR
+from tests.engine.members.test_across_machines import lose, observe
 from tests.management.conftest import _in_english, manage  # noqa: F401 (fixtures)
 from tests.web.conftest import Visitor
 
@@ -26,9 +29,20 @@ def operator(host, django_user_model):
 
 
 @pytest.fixture
+def spec(form):
+    return form(size=5).to_spec()
+
+
+@pytest.fixture
 def locked(cluster, world):
     world.set_users("a-etcd1", {"root": "hunter2"})
     sweep.check_clusters()
+
+
+@pytest.fixture
+def spanning(form_on_machines):
+    form_on_machines(5, 3)
+    observe()
 
 
 def get_notes(kind, **wanted):
@@ -43,9 +57,8 @@ def post(client, path, body=None, query=""):
 
 
 def test_a_shrink_has_the_same_lines_in_every_interface(
-    form, admin_client, operator, run, tmp_path
+    spec, admin_client, operator, run, tmp_path
 ):
-    spec = form(size=5).to_spec()
     plan = post(admin_client, "resize", {"size": 3}, "?dry_run=true")
     lines, leaving = plan["client_notes"], list(map(spec.member, plan["leaving"]))
     urls = [spec.published_client(member).url for member in leaving]
@@ -134,14 +147,12 @@ def test_members_that_join_or_stop_change_what_clients_can_use(cluster):
     notes = get_notes("resize", size=5)
     assert "The current ones keep working." in notes
     assert "Clients in containers gain: http://a-etcd4:2379, http://a-etcd5" in notes
+    assert "Clients on the members' machine gain: http://127.0.0.1:" in notes
     assert "lose" not in notes
     assert "only the endpoint of etcd2" in get_notes("stop", member="etcd2")
 
 
-def test_a_replacement_on_another_machine_names_both_endpoints(form_on_machines):
-    form_on_machines(5, 3)
-    sweep.check_hosts()
-    sweep.check_clusters()
+def test_a_replacement_on_another_machine_names_both_endpoints(spanning):
     found = queries.preview_replacement("a", "etcd2", "m4")
     assert found.client_notes[1:] == (
         f"Clients lose: http://{found.old_endpoint}",
@@ -173,3 +184,15 @@ def test_a_file_with_several_changes_lists_only_certain_endpoints(
     assert "http://a-etcd5:2379" in text
     assert "The endpoints then change again." in text
     assert "https://" not in text
+
+
+def test_a_recovery_names_the_endpoints_of_the_members_that_move(
+    spanning, world, admin_client, run
+):
+    lose(world, "m2", "m3")
+    lines = post(admin_client, "recover", query="?dry_run=true")["client_notes"]
+    lost, gained = (re.findall(r"//([\d.]+):", line) for line in lines[-2:])
+    assert (lost, gained) == (["10.0.0.2", "10.0.0.3"], ["10.0.0.4", "10.0.0.5"])
+    assert "\n".join(lines) in run("recover_cluster", "a", "--dry-run").out
+    assert b"Clients lose: <code>" in admin_client.get("/clusters/a/recover/").content
+    assert post(admin_client, "recover", {"confirm": "a"})["client_notes"] == lines

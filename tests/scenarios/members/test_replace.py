@@ -2,8 +2,10 @@
 
 import pytest
 
+from tests.continuous_writer import ContinuousWriter
 from tests.faults.outside.helpers import await_state
 from tests.faults.outside.helpers import etcdctl as ask_etcd
+from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.data_loss import lose_container, lose_process, may_be_replaced
 from tests.scenarios.discovery_setup import KINDS, LINES, version
 from tests.scenarios.panels import etcdctl
@@ -54,3 +56,24 @@ def test_a_lost_member_is_replaced_and_has_all_keys(
     found = ask_etcd(new_endpoint, "get", "key-", "--prefix", "--keys-only")
     assert len(found.split()) == KEYS
     assert driven.get(f"/clusters/{name}/")["drift"] == []
+
+
+@pytest.mark.parametrize("host", KINDS)
+def test_a_serving_leader_hands_over_before_it_is_replaced(
+    discovery_panel, host, name, record_property
+):
+    driven = discovery_panel.driven
+    body = discovery_panel.body("static", host, name, version=version("3.7"))
+    submit_and_wait(driven, "POST", "/clusters/", body)
+    (leader,) = (row for row in driven.started(name) if row["is_leader"])
+    path = f"/clusters/{name}/members/{leader['name']}/replace/"
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
+        until(lambda: writes.kept)
+        done = submit_and_wait(driven, "POST", path, {"accept": ["member_not_lost"]})
+    record_property("longest pause", round(writes.longest, 2))
+
+    kinds = [step["kind"] for step in done["steps"]]
+    assert kinds.index("hand_over") < kinds.index("remove_member")
+    (successor,) = (row for row in driven.started(name) if row["is_leader"])
+    assert successor["name"] != leader["name"]
+    assert not writes.missing(leader["endpoint"])
