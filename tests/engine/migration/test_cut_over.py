@@ -517,6 +517,9 @@ def test_a_cut_over_that_release_0_5_began_is_finished(move, tmp_path, step):
             name: reached[name] for name in ("revision", "seen_at")
         }
         seen.save(update_fields=["facts"])
+    for seen in Observation.objects.filter(facts__has_key="loopback_id"):
+        del seen.facts["loopback_id"]
+        seen.save(update_fields=["facts"])
 
     move.kill_worker(operation, f"{step}.after_record", old)
 
