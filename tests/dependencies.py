@@ -225,6 +225,13 @@ def api_client_programs() -> Path:
     return require(found, "no openapi-python-client", command).parent / "bin"
 
 
+def client_library(name: str) -> Path:
+    """Return the folder of a library that Connect's examples use."""
+    part = "python-clients" if name in {"etcd3", "aetcd"} else "clients"
+    built = _testbed_file(f"clients/{name}/.built")
+    return require(built, f"no client library {name}", _install_command(part)).parent
+
+
 def ansible_playbook() -> Path:
     """Return the ansible-playbook program, a reference for benchmarks."""
     programs = (_testbed_dir() / "ansible").glob("*/bin/ansible-playbook")
@@ -281,6 +288,11 @@ def wheels_dir(kind: str = "locked") -> Path:
 def base_image() -> str:
     """Return the image on which the panel's own is built without a package index."""
     return _image("old", "etcdpanel/base-with-wheels:bookworm", "stack-images")
+
+
+def python_image() -> str:
+    """Return the image of Debian with Python."""
+    return _image("old", "etcdpanel/base:bookworm", "base")
 
 
 def _testbed_file(name: str) -> Path | None:

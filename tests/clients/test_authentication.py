@@ -8,41 +8,26 @@ import subprocess
 import sys
 
 import pytest
-import requests
 import yaml
 
 from etcdpanel.home import ROOT
+from tests.clients.pages import read_blocks
 from tests.clients.patroni import LEADER_KEY, assert_setting_reaches_all, patroni
 from tests.etcd_auth import add_user, enable_auth
-from tests.prepared import PASSWORD
 from tests.scenarios.changes import endpoints
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.discovery_setup import version
 from tests.tls_clients import COMMAND_SECONDS, etcdctl
 from tests.tls_snippets import examples, issue_by_command
-from tests.web.markup import parse
 
 NAME = "shared"
+PAGE = f"/clusters/{NAME}/"
 SECRET = secrets.token_hex(16)
 
 
 @pytest.fixture
 def driven(tmp_path):
     yield from driven_panel(tmp_path, {})
-
-
-def read_page(driven, path):
-    """Return the text of each block that can be copied, by its ID."""
-    base = f"http://127.0.0.1:{driven.panel.port}"
-    with requests.Session() as browser:
-        browser.get(f"{base}/accounts/login/", timeout=COMMAND_SECONDS)
-        form = {"username": "admin", "password": PASSWORD}
-        form["csrfmiddlewaretoken"] = browser.cookies["csrftoken"]
-        browser.post(f"{base}/accounts/login/", form, timeout=COMMAND_SECONDS)
-        page = browser.get(f"{base}/clusters/{NAME}/{path}", timeout=COMMAND_SECONDS)
-    return {
-        block["id"]: "".join(block.children) for block in parse(page.text).all("pre")
-    }
 
 
 def run(driven, script, folder, **variables):
@@ -112,7 +97,7 @@ def test_patroni_keeps_its_leader(driven, tmp_path, tls, line):
         nodes[1].connect() as second,
     ):
         postgres = [(nodes[0], first), (nodes[1], second)]
-        before, steps = leader(), read_page(driven, "enable-auth/")
+        before, steps = leader(), read_blocks(driven, f"{PAGE}enable-auth/")
         prepare_patroni(driven, steps, nodes, tmp_path)
         assert '"value":"d29ybGQ="' in curl()
         # `patronictl reload` only schedules the reload.
@@ -129,5 +114,5 @@ def test_patroni_keeps_its_leader(driven, tmp_path, tls, line):
     if tls:
         old = run(driven, examples(named)["curl"], named.folder)
         assert "CommonName of client" in old
-        first_example = read_page(driven, "connect/")["example-machine-panel"]
+        first_example = read_blocks(driven, f"{PAGE}connect/")["example-machine-panel"]
         assert run(driven, first_example, tmp_path).endswith("hello\nworld\n")

@@ -44,11 +44,15 @@ def in_parallel(action: Callable[[Item], object], items: Iterable[Item]) -> None
 
 @dataclass(frozen=True)
 class Bed:
-    """The test bed's folder, and the engine whose containers are the machines."""
+    """The test bed's folder, and the engine whose containers are the machines.
+
+    Each machine can read the `shared` folders, at the same paths.
+    """
 
     folder: Path
     engine_url: str
     image: str = IMAGE
+    shared: tuple[Path, ...] = ()
 
     @property
     def sets(self) -> Path:

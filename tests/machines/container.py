@@ -46,6 +46,7 @@ def create_container(
 ) -> None:
     """Create it with the files in `folder`. An empty `engine` means no Docker."""
     words = [*_SYSTEMD_OPTIONS, f"--volume={folder}/config:/etc/machine:ro", *options]
+    words += [f"--volume={shared}:{shared}:ro" for shared in bed.shared]
     if engine:
         create_engine_data(bed, folder / "docker", engine)
         words += [*_DOCKER_OPTIONS, f"--volume={folder}/docker:/var/lib/docker"]

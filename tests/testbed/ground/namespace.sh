@@ -3,7 +3,7 @@
 
 # The only programs that run outside, besides the image builds of parts/base.sh. Each
 # installs packages by name.
-installers="apt-get debootstrap go micromamba npm pip"
+installers="apt-get debootstrap go micromamba mvn npm pip"
 host_network=/proc/$$/fd/7 # `up` opens it before it enters
 
 outside() { # installer, arguments…

@@ -1,7 +1,7 @@
 # Checks the tools that parts need but do not install, before a build of minutes begins.
 
-parts_built_with_go=(etcd images coredns engine-new machine-store machines)
-parts_from_conda=(s3 compose kubernetes etcd-old)
+parts_built_with_go=(etcd images coredns engine-new machine-store machines clients)
+parts_from_conda=(s3 compose kubernetes etcd-old clients)
 
 check_tools() { # parts…
   [ "$(id -u)" = 0 ] || die "run this as root: Docker engines and network namespaces need it"
@@ -11,7 +11,7 @@ check_tools() { # parts…
   local failed=0
   if has_any "$*" "${parts_built_with_go[@]}"; then check_go || failed=1; fi
   if has_any "$*" "${parts_from_conda[@]}"; then check_micromamba || failed=1; fi
-  if has_any "$*" azurite; then check_node || failed=1; fi
+  if has_any "$*" azurite clients; then check_node || failed=1; fi
   [ "$failed" = 0 ] || die "a tool is missing or too old, see above"
   say "this machine has the tools for these parts"
 }
@@ -38,7 +38,7 @@ check_micromamba() {
 
 check_node() {
   check_version node "$(node --version)" 20.0 "Azurite runs on it" &&
-    check_version npm "$(npm --version)" 9.0 "Azurite is installed with it"
+    check_version npm "$(npm --version)" 9.0 "Azurite and the client etcd3 are installed with it"
 }
 
 check_version() { # program, what it prints as its version, the oldest that works, its use
