@@ -74,16 +74,14 @@ def prepare_example(
     if language not in {"etcdctl", "curl"}:
         header = _HEADER.match(text)
         assert header, text
-        (folder / header["file"]).write_text(text)
+        (folder / header["file"]).write_text(f"{text}\n")
         command = _install(language, folder, header["install"]) or header["run"]
     tools = ("nodejs", "java/runtime", "curl", "jq")
     folders = [dependencies.etcd_dir(LINE), *(_libraries() / t / "bin" for t in tools)]
     path = os.pathsep.join([*map(str, folders), "/usr/bin", "/bin"])
     settings = [f"{name}={value}" for name, value in variables.items()]
-    return shlex.join(
-        ["env", "-i", "-C", str(folder), f"PATH={path}", *settings]
-        + ["bash", "-c", command]
-    )
+    environment = ["env", "-i", "-C", str(folder), f"PATH={path}", *settings]
+    return shlex.join([*environment, "bash", "-c", command])
 
 
 def _install(language: str, folder: Path, commands: str) -> str:

@@ -4,6 +4,7 @@ All clusters here have the same member names and ports. The twin, which another 
 runs on the second machine, also has their name.
 """
 
+import functools
 import secrets
 import shutil
 from concurrent.futures import ThreadPoolExecutor
@@ -49,6 +50,7 @@ CASES = [
     ("docker", True, ANY, "remote", "container"),
     ("systemd", True, ANY, "machine", "remote"),
 ]
+same_ports = functools.cache(ports)
 
 
 @dataclass(frozen=True)
@@ -105,11 +107,6 @@ def work(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def same_ports():
-    return ports()
-
-
-@pytest.fixture(scope="module")
 def driven(tmp_path_factory):
     yield from driven_panel(tmp_path_factory.mktemp("panel"), {})
 
@@ -135,11 +132,11 @@ def machines(driven, work):
 
 
 @pytest.fixture(scope="module")
-def twin(machines, same_ports, tmp_path_factory):
+def twin(machines, tmp_path_factory):
     with contextmanager(driven_panel)(tmp_path_factory.mktemp("other"), {}) as other:
         add_host(other, machines[1])
         version = dependencies.etcd_dir(LINE).name
-        other.succeeded(other.create(NAME, "systemd", version=version, **same_ports))
+        other.succeeded(other.create(NAME, "systemd", version=version, **same_ports()))
         yield Cluster(other, NAME)
 
 
@@ -251,12 +248,13 @@ def test_a_container_on_two_networks_writes_to_its_own_cluster(driven, decoy, wo
     "case", CASES, ids=lambda case: f"{case[0]}-{'tls' if case[1] else 'plain'}"
 )
 def test_every_example_writes_to_its_own_cluster(
-    driven, machines, twin, decoy, same_ports, work, case
+    driven, machines, twin, decoy, work, case
 ):
     host, tls, bind_address, *locations = case
-    fields = {"tls": tls, "bind_address": bind_address, "accept": ["no_tls"]}
+    accepted = ["published_beyond_loopback"]
+    fields = {"tls": tls, "bind_address": bind_address, "accept": accepted}
     host_name = "local" if host == "process" else host
-    with running_cluster(driven, NAME, host_name, **same_ports, **fields) as cluster:
+    with running_cluster(driven, NAME, host_name, **same_ports(), **fields) as cluster:
         if host != "docker" and not tls:  # the peer URLs are the twin's
             own, twins = (c.driven.get(c.path)["cluster_id"] for c in (cluster, twin))
             assert own
@@ -306,8 +304,10 @@ PAUSES = {
     ),
     "node": (
         "console.log(",
-        'while (!(await import("node:fs")).existsSync("../go"))\n'
-        "  await new Promise((done) => setTimeout(done, 100));\n",
+        (
+            'while (!(await import("node:fs")).existsSync("../go"))\n'
+            "  await new Promise((done) => setTimeout(done, 100));\n"
+        ),
     ),
 }
 

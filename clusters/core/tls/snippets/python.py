@@ -34,6 +34,7 @@ _AETCD = """\
 import asyncio
 import os
 {imports}import aetcd
+from aetcd.exceptions import UnauthenticatedError
 
 {address}
 
@@ -41,7 +42,7 @@ import os
 async def call(client, method, *arguments):
     try:
         return await method(*arguments)
-    except aetcd.UnauthenticatedError:  # a member forgets logins when it restarts
+    except UnauthenticatedError:  # a member forgets logins when it restarts
         await client.close()  # the next call logs in again
         return await method(*arguments)
 
