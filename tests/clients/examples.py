@@ -50,7 +50,9 @@ def application_container(work: Path, networks: Sequence[str]) -> Iterator[Shell
     """Run a container that is attached to all of the networks."""
     name, (first, *others) = unique("application"), networks
     mounts = [f"--volume={folder}:{folder}:ro" for folder in shared_folders(work)]
-    options = ("--detach", f"--name={name}", f"--network={first}", *mounts)
+    options = ["--detach", f"--name={name}", f"--network={first}", *mounts]
+    if others:  # Docker passes a stopped member's name on; this refuses it at once
+        options.append("--dns=127.0.0.1")
     try:
         execute(*_docker(), "run", *options, dependencies.python_image(), "sleep", "1h")
         for network in others:
@@ -79,6 +81,7 @@ def prepare_example(
     tools = ("nodejs", "java/runtime", "curl", "jq")
     folders = [dependencies.etcd_dir(LINE), *(_libraries() / t / "bin" for t in tools)]
     path = os.pathsep.join([*map(str, folders), "/usr/bin", "/bin"])
+    variables["JAVA_TOOL_OPTIONS"] = "-XX:TieredStopAtLevel=1"  # starts sooner
     settings = [f"{name}={value}" for name, value in variables.items()]
     environment = ["env", "-i", "-C", str(folder), f"PATH={path}", *settings]
     return shlex.join([*environment, "bash", "-c", command])

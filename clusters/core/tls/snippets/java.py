@@ -8,6 +8,8 @@ from clusters.core.tls.snippets.target import VALUE, Snippet, Target
 JETCD_VERSION = "0.8.7"
 
 # jetcd's own POM stands in for a project, so that the example is a single file.
+# jetcd resolves all names before its first call. For a stopped container, that takes
+# 10 seconds if the machine's name server does not answer; hence the long timeouts.
 _PROGRAM = """\
 // Save as Example.java, then run:
 //   mvn -q dependency:copy -Dartifact=io.etcd:jetcd-core:{version}:pom -DoutputDirectory=.
@@ -26,8 +28,8 @@ public class Example {{
         {endpoints});{settings}
     try (Client client = builder.build()) {{
       var key = bytes({key});
-      client.getKVClient().put(key, bytes("{value}")).get(10, SECONDS);
-      var reply = client.getKVClient().get(key).get(10, SECONDS);
+      client.getKVClient().put(key, bytes("{value}")).get(30, SECONDS);
+      var reply = client.getKVClient().get(key).get(30, SECONDS);
       System.out.println(reply.getKvs().get(0).getValue().toString(UTF_8));
     }}
   }}
