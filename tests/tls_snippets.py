@@ -1,18 +1,11 @@
-"""Run the examples in the README of a client certificate, as they are printed."""
+"""Read and run the examples in the README of a client certificate."""
 
-import os
 import re
-import shutil
-import subprocess
-import sys
 from pathlib import Path
 
-from etcdpanel.home import ROOT
-from tests import dependencies
-from tests.tls_clients import COMMAND_SECONDS, ClientFiles
-
-# The example asks for an older protobuf than the panel's; this import adapts etcd3.
-_ADAPT_ETCD3 = "import clusters.etcd.compat\n"
+from tests.clients.examples import Shell, prepare_example
+from tests.machines.bed import CommandError
+from tests.tls_clients import ClientFiles
 
 
 def issue_by_command(driven, cluster: str, name: str, folder: Path, *flags: str):
@@ -30,21 +23,12 @@ def examples(files: ClientFiles) -> dict[str, str]:
 
 
 def run_example(files: ClientFiles, client: str, line: str, **variables: str) -> str:
-    """Run one example in the certificate's folder; return all of its output."""
+    """Run one example with the certificate; return its output, also if it fails."""
     code = examples(files)[client]
-    if "jq " in code:
-        dependencies.require(shutil.which("jq"), "no jq", "apt-get install jq")
-    command = ["bash", "-c", code]
-    if client == "Python":
-        command = [sys.executable, "-c", _ADAPT_ETCD3 + code]
-    path = os.pathsep.join([str(dependencies.etcd_dir(line)), os.environ["PATH"]])
-    done = subprocess.run(
-        command,
-        cwd=files.folder,
-        env={"PATH": path, "PYTHONPATH": str(ROOT), **variables},
-        capture_output=True,
-        text=True,
-        timeout=COMMAND_SECONDS,
-        check=False,
+    script = prepare_example(
+        files.folder, client.lower(), code, files, line, **variables
     )
-    return done.stdout + done.stderr
+    try:
+        return Shell().run(script)
+    except CommandError as error:
+        return str(error).partition("exit status")[2]

@@ -51,7 +51,7 @@ def application_container(work: Path, networks: Sequence[str]) -> Iterator[Shell
     name, (first, *others) = unique("application"), networks
     mounts = [f"--volume={folder}:{folder}:ro" for folder in shared_folders(work)]
     options = ["--detach", f"--name={name}", f"--network={first}", *mounts]
-    if others:  # Docker passes a stopped member's name on; this refuses it at once
+    if others:  # Docker passes a stopped member's name on; here nothing answers
         options.append("--dns=127.0.0.1")
     try:
         execute(*_docker(), "run", *options, dependencies.python_image(), "sleep", "1h")
@@ -63,23 +63,31 @@ def application_container(work: Path, networks: Sequence[str]) -> Iterator[Shell
 
 
 def prepare_example(
-    work: Path, language: str, text: str, files: ClientFiles | None, **variables: str
+    work: Path,
+    language: str,
+    text: str,
+    files: ClientFiles | None,
+    line: str = LINE,
+    **variables: str,
 ) -> str:
     """Save an example in a new folder, as it says to; return the script that runs it.
 
-    The test bed has what the example's commands would download.
+    The test bed has what the example's commands would download. `line` is the minor
+    version of etcdctl.
     """
     folder = Path(tempfile.mkdtemp(dir=work))
     for file in (files.ca, files.certificate, files.key) if files else ():
         shutil.copy(file, folder)
     command = text
+    if language == "curl":
+        dependencies.client_library("jq")
     if language not in {"etcdctl", "curl"}:
         header = _HEADER.match(text)
         assert header, text
         (folder / header["file"]).write_text(f"{text}\n")
         command = _install(language, folder, header["install"]) or header["run"]
     tools = ("nodejs", "java/runtime", "curl", "jq")
-    folders = [dependencies.etcd_dir(LINE), *(_libraries() / t / "bin" for t in tools)]
+    folders = [dependencies.etcd_dir(line), *(_libraries() / t / "bin" for t in tools)]
     path = os.pathsep.join([*map(str, folders), "/usr/bin", "/bin"])
     variables["JAVA_TOOL_OPTIONS"] = "-XX:TieredStopAtLevel=1"  # starts sooner
     settings = [f"{name}={value}" for name, value in variables.items()]

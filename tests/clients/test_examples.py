@@ -161,9 +161,13 @@ def with_auto_sync(program):
     return program.replace(closing, f"{closing}\ttime.Sleep(time.Second)\n")
 
 
+def read_drawer(cluster):
+    return read_blocks(cluster.driven, f"{cluster.path}connect/?part=live")
+
+
 def prepare_examples(cluster, work, location, languages, *, tls=False, login=False):
     """Return the language and the script of each example that Connect shows."""
-    blocks = read_blocks(cluster.driven, cluster.path)
+    blocks = read_drawer(cluster)
     assert blocks[f"endpoints-{location}"].count(",") == 2
     texts = [(one, blocks[f"example-{location}-{one}"]) for one in languages]
     texts += [(one, with_auto_sync(text)) for one, text in texts if AUTO_SYNC in text]
@@ -224,7 +228,7 @@ def shell_at(location, host, machines, work):
             yield Shell(members_machine)
         elif host == "docker":
             yield stack.enter_context(container_on_both_networks(work))
-        else:  # Connect asks for the network of the members' machine
+        else:  # the network `host` of a test machine is that of its container
             network = f"container:{members_machine}" if members_machine else "host"
             yield stack.enter_context(application_container(work, [network]))
 
@@ -268,6 +272,9 @@ def test_every_example_writes_to_its_own_cluster(
             # Only the machine's loopback ports differ from what containers advertise.
             allows_auto_sync = (host, location) != ("docker", "machine")
             assert len(examples) == len(LANGUAGES) + allows_auto_sync
+            if location == "container":
+                network = f"{NAME}-net" if host == "docker" else "host"
+                assert f"--network {network} " in read_drawer(cluster)["docker-run"]
             with shell_at(location, host, machines, work) as shell:
                 assert_examples_survive_the_first_member(cluster, shell, examples)
     assert (twin.count_keys(), decoy.count_keys()) == (0, 0)

@@ -52,7 +52,14 @@ def check_authentication(driven, name, line, folder):
     gateway = issue_by_command(driven, name, "web", folder / "gateway", "--for-gateway")
 
     assert examples(gateway).keys() == {"curl", "Patroni"}
-    assert examples(named).keys() == {"etcdctl", "Python", "Go", "kube-apiserver"}
+    assert examples(named).keys() == {
+        "etcdctl",
+        "Python",
+        "Go",
+        "Java",
+        "Node.js",
+        "kube-apiserver",
+    }
     assert_example_works(named, "etcdctl", line)
     assert_example_works(named, "Python", line)
     assert_example_works(gateway, "curl", line, ETCD_USER="web", ETCD_PASSWORD=password)

@@ -20,6 +20,7 @@ up_clients() {
   ln -sfn "nodejs-$clients_node" "$bed/clients/nodejs"
   conda_install "$bed/clients/curl" "curl=$clients_curl" bin/curl
   conda_install "$bed/clients/jq" "jq=$clients_jq" bin/jq
+  touch "$bed/clients/jq/.built"
   client_library node install_node_client "$here"/clients/node/*
   client_library java install_java_client "$here"/clients/java/*
   client_library go install_go_client "$here"/clients/go/*

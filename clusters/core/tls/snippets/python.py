@@ -1,6 +1,6 @@
 """The Python program: etcd3 cannot send a password without TLS; aetcd has no TLS."""
 
-from ipaddress import ip_address
+from ipaddress import IPv4Address
 
 from clusters.core.tls.client_files import CA_FILE, CERTIFICATE_FILE, KEY_FILE
 from clusters.core.tls.snippets.advice import library_advice
@@ -66,7 +66,7 @@ _ADDRESS_LIST = """\
 addresses = [
 {addresses}]
 # The library takes one host, but gRPC accepts a list there, and fails over.
-host, port = ("ipv{version}:" + ",".join(addresses)).rsplit(":", 1)"""
+host, port = ("ipv4:" + ",".join(addresses)).rsplit(":", 1)"""
 _RESOLVED_LIST = """\
 addresses = []
 for name, port in [
@@ -102,16 +102,16 @@ def _host_and_port(target: Target) -> tuple[str, str]:
     first, *others = endpoints = target.endpoints
     if not others:
         return "", f"host, port = {string_literal(first.host)}, {first.port}"
-    version, *other_versions = {_ip_version(one.host) for one in endpoints}
-    if version and not other_versions:
+    if all(_is_ipv4(one.host) for one in endpoints):
         addresses = "".join(f"    {string_literal(e.address)},\n" for e in endpoints)
-        return "", _ADDRESS_LIST.format(addresses=addresses, version=version)
+        return "", _ADDRESS_LIST.format(addresses=addresses)
     names = "".join(f"    ({string_literal(e.host)}, {e.port}),\n" for e in endpoints)
     return "import socket\nimport sys\n", _RESOLVED_LIST.format(names=names)
 
 
-def _ip_version(host: str) -> int | None:
+def _is_ipv4(host: str) -> bool:
     try:
-        return ip_address(host.strip("[]")).version
+        IPv4Address(host)
     except ValueError:
-        return None
+        return False
+    return True

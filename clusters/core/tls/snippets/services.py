@@ -7,9 +7,7 @@ from clusters.core.tls.snippets.target import Snippet, Target
 
 
 def patroni_snippet(target: Target) -> Snippet:
-    hosts = ",".join(one.address for one in target.endpoints)
-    # Unquoted, an IPv6 address would begin a YAML list.
-    settings = {"hosts": string_literal(hosts) if hosts.startswith("[") else hosts}
+    settings = {"hosts": ",".join(one.address for one in target.endpoints)}
     if not target.advertises_them:  # or Patroni would switch to the advertised URLs
         settings["use_proxies"] = "true"
     if target.has_tls:
