@@ -62,6 +62,14 @@ def say_count(count: int, one: str, many: str, /, **params: Value) -> Text:
     return Text(one if count == 1 else many, {"count": count, **params})
 
 
+def sentences(*texts: Text) -> Text:
+    """Join the texts that are not empty."""
+    first, *others = [text for text in texts if text != NOTHING] or [NOTHING]
+    if not others:
+        return first
+    return say("{first} {then}", first=first, then=sentences(*others))
+
+
 def with_details(public: Text, detailed: Text) -> Text:
     """Create a message with a second wording that names another cluster or its keys.
 

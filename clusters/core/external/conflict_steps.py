@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 
 from clusters.core.external.inspection_steps import inspection_steps
-from clusters.core.external.manual_steps import STOP_CLIENTS, ManualStep, sentences
+from clusters.core.external.manual_steps import STOP_CLIENTS, ManualStep
 from clusters.core.external.repair_machines import Machines
 from clusters.core.external.repair_source import RepairSource
 from clusters.core.external.restore_targets import RestoreTarget
 from clusters.core.external.service_scripts import stop_given_up_script
-from clusters.core.text import say
+from clusters.core.text import say, sentences
 
 
 def list_machines(source: RepairSource, target: RestoreTarget) -> Machines:

@@ -6,12 +6,12 @@ from clusters.core.etcd.releases import Version
 from clusters.core.external import data_scripts
 from clusters.core.external import join_scripts as scripts
 from clusters.core.external.machine_scripts import Machine
-from clusters.core.external.manual_steps import ManualStep, sentences
+from clusters.core.external.manual_steps import ManualStep
 from clusters.core.external.repair_machines import Machines
 from clusters.core.external.restore_scripts import subshell
 from clusters.core.external.restore_targets import Installer
 from clusters.core.external.survivor_scripts import is_restored_lines
-from clusters.core.text import Text, say
+from clusters.core.text import Text, say, sentences
 
 _FIRST_WITH_LEARNERS = Version(3, 4, 0)
 KEEP_OFF_NOTE = say(

@@ -10,7 +10,7 @@ from clusters.core.backups.revisions import MARGIN
 from clusters.core.etcd.releases import Version
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.snapshots import is_behind_proxy
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, say, sentences
 
 FIRST_WITHOUT_V2 = Version(3, 6, 0)
 V2_NOTE = say(
@@ -59,12 +59,6 @@ class ManualStep:
     description: Text
     scripts: tuple[Script, ...] = ()
     section: Text = NOTHING
-
-
-def sentences(first: Text, *others: Text) -> Text:
-    return (
-        say("{first} {then}", first=first, then=sentences(*others)) if others else first
-    )
 
 
 def describe_clients(*, is_kubernetes: bool) -> Text:

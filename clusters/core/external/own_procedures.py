@@ -9,10 +9,9 @@ from clusters.core.external.manual_steps import (
     KUBERNETES_NOTES,
     OPENSHIFT_STEP,
     ManualStep,
-    sentences,
 )
 from clusters.core.external.restore_targets import TALOS, Installer
-from clusters.core.text import Text, say
+from clusters.core.text import Text, say, sentences
 
 _PORTS = {"k3s": 6443, "rke2": 9345}
 _IF_COMPARED = say(

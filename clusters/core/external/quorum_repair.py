@@ -18,14 +18,14 @@ from clusters.core.external import (
 from clusters.core.external.inspection_steps import inspection_steps
 from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
 from clusters.core.external.machine_scripts import Machine, start_added_script
-from clusters.core.external.manual_steps import ManualStep, sentences
+from clusters.core.external.manual_steps import ManualStep
 from clusters.core.external.repair.assumptions import AssumedCluster
 from clusters.core.external.repair.facts import Plan, StepKind
 from clusters.core.external.repair.fingerprints import FOLDER
 from clusters.core.external.repair_machines import Machines
 from clusters.core.external.repair_source import RepairSource
 from clusters.core.external.restore_targets import RestoreTarget
-from clusters.core.text import Text, say
+from clusters.core.text import Text, say, sentences
 
 _LOST = say("Their data is lost")
 

@@ -13,13 +13,12 @@ from clusters.core.external.manual_steps import (
     REPAIR_NOTES,
     Script,
     name_voters,
-    sentences,
 )
 from clusters.core.external.members import ExternalMember, member_specs
 from clusters.core.external.repair_source import RepairSource
 from clusters.core.external.restore_targets import INSTALLERS, RestoreTarget
 from clusters.core.external.snapshots import OPENSHIFT, is_behind_proxy
-from clusters.core.text import Text, say
+from clusters.core.text import Text, say, sentences
 
 _URL = re.compile(r"https?://[\w.:\[\]%-]+/?", re.ASCII)
 

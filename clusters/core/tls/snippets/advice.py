@@ -1,8 +1,6 @@
 """The sentences that accompany several snippets."""
 
-from functools import reduce
-
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, say, sentences
 from clusters.core.tls.snippets.target import Target
 
 _GATEWAY = say(
@@ -19,11 +17,6 @@ _PREFER_CERTIFICATES = say(
 )
 
 
-def join_sentences(*sentences: Text) -> Text:
-    given = [sentence for sentence in sentences if sentence != NOTHING] or [NOTHING]
-    return reduce(lambda a, b: say("{first} {then}", first=a, then=b), given)
-
-
 def variables_advice(target: Target) -> Text:
     """Name the variables that a login reads."""
     if target.user:
@@ -38,7 +31,7 @@ def library_advice(target: Target) -> Text:
     """Return the help for a program that uses a gRPC library."""
     if not target.needs_password:
         return NOTHING
-    return join_sentences(variables_advice(target), _PREFER_CERTIFICATES)
+    return sentences(variables_advice(target), _PREFER_CERTIFICATES)
 
 
 def gateway_advice(target: Target) -> Text:

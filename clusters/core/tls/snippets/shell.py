@@ -6,7 +6,7 @@ They have no comments, which an interactive zsh would run as commands.
 import base64
 import json
 
-from clusters.core.text import NOTHING, say
+from clusters.core.text import NOTHING, say, sentences
 from clusters.core.tls.client_files import (
     CA_FILE,
     CERTIFICATE_FILE,
@@ -15,7 +15,6 @@ from clusters.core.tls.client_files import (
 )
 from clusters.core.tls.snippets.advice import (
     gateway_advice,
-    join_sentences,
     variables_advice,
 )
 from clusters.core.tls.snippets.quoting import shell_word, string_literal
@@ -45,7 +44,7 @@ def etcdctl_snippet(target: Target) -> Snippet:
     # Joined by && so that a password prompt does not read the next line as its input.
     text = " &&\n".join(_BREAK.join([*parts, call]) for call in calls)
     login = variables_advice(target) if target.needs_password else NOTHING
-    advice = join_sentences(login, _INSTALL_ETCDCTL)
+    advice = sentences(login, _INSTALL_ETCDCTL)
     return Snippet(key="etcdctl", title="etcdctl", text=text, help=advice)
 
 
@@ -68,7 +67,7 @@ def curl_snippet(target: Target) -> Snippet:
         key="curl",
         title="curl",
         text=f"{choice}\n" + " &&\n".join(commands),
-        help=join_sentences(*advice, _BASE64),
+        help=sentences(*advice, _BASE64),
         uses_gateway=True,
     )
 
