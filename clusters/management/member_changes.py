@@ -227,7 +227,7 @@ def change_json(preview: MemberChange | Replacement) -> dict[str, Any]:
     if isinstance(preview, MemberChange) and preview.kind != OperationKind.MOVE:
         internal.add("moves")
     if isinstance(preview, MemberChange) and preview.kind != OperationKind.BIND:
-        internal.add("bind")
+        internal.add("bind_change")
     problems = [
         {"code": p.code, "message": translate(p.text), "can_accept": p.can_accept}
         for p in preview.problems
@@ -273,7 +273,7 @@ def change_lines(
 
 
 def _bind_lines(preview: MemberChange) -> Iterator[str]:
-    if (bind := preview.bind) is None:
+    if (bind := preview.bind_change) is None:
         return
     if not bind.is_changing:
         yield _("The members have these addresses already, so none restarts.")

@@ -282,6 +282,7 @@ class Member(models.Model):
             address=planned.address or None,
             published_address=planned.published_address or None,
             advertised_host=planned.advertised_host,
+            bind_address=planned.bind_address or None,
             aliases=list(planned.aliases),
             **columns,
         )

@@ -26,6 +26,8 @@ def cluster(db):
         (["set_options", "a", "log_level=warn", "max-wals=3"], "configure"),
         (["set_options", "a", "--memory", "2g", "--label", "a=b"], "configure"),
         (["set_options", "a", "--image", "mirror.test/etcd:v3.6.17"], "configure"),
+        (["set_bind_address", "a", "127.0.0.2"], "bind"),
+        (["change_cluster", "a", "--bind-address", "127.0.0.2"], "bind"),
         (["compact_cluster", "a"], "compact"),
         (["defragment_cluster", "a"], "defragment"),
         (["clear_alarms", "a"], "clear_alarms"),

@@ -33,8 +33,10 @@ class BindChangeAnswer(Answer):
 class BindAddressAnswer(MemberChangeAnswer):
     """The plan for changing the bind address."""
 
-    kind = CharField(help_text="bind.")
-    bind = BindChangeAnswer(allow_null=True, help_text="Null if there is no plan.")
+    kind = CharField(help_text="Always bind.")
+    bind_change = BindChangeAnswer(
+        allow_null=True, help_text="Null if there is no plan."
+    )
 
 
 class JudgedBindAddressAnswer(BindAddressAnswer):

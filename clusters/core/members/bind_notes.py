@@ -85,14 +85,15 @@ def describe_interrupted(spec: ClusterSpec) -> Finding:
     """Return the warning for members that have bind addresses of their own."""
     own = [member for member in spec.members if member.bind_address]
     other = (m.bind_address for m in own if m.bind_address != spec.bind_address)
-    command = f"etcdpanel cluster set {spec.name} --bind-address"
-    address = next(other, spec.bind_address)
-    advice = say("To continue, run `{command}`.", command=f"{command} {address}")
-    if address != spec.bind_address:
-        back = say(
-            "To go back, run `{command}`.", command=f"{command} {spec.bind_address}"
+    forward, back = (
+        f"etcdpanel cluster set {spec.name} --bind-address {address}"
+        for address in (next(other, spec.bind_address), spec.bind_address)
+    )
+    advice = say("To continue, run `{command}`.", command=forward)
+    if back != forward:
+        advice = join_sentences(
+            advice, say("To go back, run `{command}`.", command=back)
         )
-        advice = join_sentences(advice, back)
     return build_warning(
         "bind_change_interrupted",
         say("address change interrupted"),

@@ -50,7 +50,7 @@ def with_recovery(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """
     locations = request.get("places", {})
     # An interrupted change of the bind address may have named a machine that is gone.
-    reset = {"bind_address": ""} if "bind_address" in request else {}
+    reset: dict[str, Any] = {"bind_address": ""} if "bind_address" in request else {}
     members = (replace(m, **reset, **locations.get(m.name, {})) for m in spec.members)
     address = request.get("bind_address", spec.bind_address)
     moved = replace(spec, members=tuple(members), bind_address=address)

@@ -143,7 +143,10 @@ def bind_fields(context: ChangeContext, impact: ClientImpact) -> dict[str, Any]:
         endpoints_after=list_client_urls(target, context.candidates),
         reachability=translate(describe_access(target, context.candidates)),
     )
-    return {"bind": bind, **impact_fields(replace(impact, instructions=tuple(notes)))}
+    return {
+        "bind_change": bind,
+        **impact_fields(replace(impact, instructions=tuple(notes))),
+    }
 
 
 def _describe_connected(name: str) -> Iterator[Text]:

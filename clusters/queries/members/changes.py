@@ -120,7 +120,7 @@ class MemberChange:
     members; `newcomers` are not in the definition yet. `runs` is the current release
     and `marks` its advisories; `version` is the target release, and `way` the path to
     it and on to the newest. `fingerprint` identifies the plan that a user confirms.
-    Only a move has `moves`, and only a change of the bind address has `bind`.
+    Only a move has `moves`, and only a change of the bind address has `bind_change`.
     `client_notes` and `endpoints` show its `impact`.
     """
 
@@ -150,7 +150,7 @@ class MemberChange:
     endpoints: EndpointChange = field(default_factory=EndpointChange)
     client_notes: tuple[str, ...] = ()
     impact: ClientImpact = field(default_factory=ClientImpact)
-    bind: BindChange | None = None
+    bind_change: BindChange | None = None
 
     @property
     def word(self) -> str:

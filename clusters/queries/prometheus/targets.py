@@ -107,6 +107,7 @@ def _managed(cluster: Cluster, hosts: Mapping[str, Host]) -> Iterator[_Candidate
         host = hosts.get(member.host)
         if host is None:  # it was added between the two queries
             continue
+        is_on_all = spec.bind_address_of(member) == ANY_ADDRESS
         yield _Candidate(
             endpoint=spec.published_client(member),
             host=host.name,
@@ -116,7 +117,7 @@ def _managed(cluster: Cluster, hosts: Mapping[str, Host]) -> Iterator[_Candidate
                 "zone": host.zone,
                 f"{_META}role": member.role.value,
             },
-            machine_address=_address(host) if spec.bind_address == ANY_ADDRESS else "",
+            machine_address=_address(host) if is_on_all else "",
         )
 
 

@@ -332,7 +332,7 @@ class _Planner:
         found = member_change(self._plan.name, change.to_request(), spec=self._spec)
         self._plan.changes.append(change)
         self._plan.problems += [p for p in found.problems if p.code not in unless]
-        self._plan.notes += found.bind.lines if found.bind else ()
+        self._plan.notes += found.bind_change.lines if found.bind_change else ()
         self._add_impact(found.impact)
         if found.leaving:
             text = say("These members leave: {names}.", names=", ".join(found.leaving))

@@ -197,7 +197,7 @@ def _takes_snapshot(plan: ActionPlan) -> bool:
 
 
 def _changes_nothing(plan: ActionPlan) -> bool:
-    bind = plan.bind if isinstance(plan, MemberChange) else None
+    bind = plan.bind_change if isinstance(plan, MemberChange) else None
     return bind is not None and not bind.is_changing
 
 

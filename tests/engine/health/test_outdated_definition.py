@@ -6,7 +6,7 @@ from django.db.models.functions import Now
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
-from clusters.engine import sweep, wiring
+from clusters.engine import failpoints, sweep, wiring
 from clusters.engine.health import full_check
 from clusters.engine.operations import dispatch
 from clusters.engine.operations.step_runner import StepRunner
@@ -82,6 +82,7 @@ def ask(cluster):
         "grow": lambda: change_request("resize", size=5),
         "shrink": lambda: change_request("resize", size=1),
         "configure": lambda: change_request("configure", options=OPTIONS),
+        "bind": lambda: change_request("bind", bind_address="127.0.0.2"),
         "delete": lambda: actions.delete_cluster(ACTOR, "a", confirm="a"),
     }
     return lambda name: requests[name]()
@@ -107,7 +108,10 @@ def forget(ask, finish):
 
 @pytest.mark.parametrize(
     "history",
-    ["restore", "replace grow", "grow", "shrink", "configure", "restore replace"],
+    [
+        *("restore", "replace grow", "grow", "shrink", "configure"),
+        *("restore replace", "bind"),
+    ],
 )
 def test_adoption_recovers_the_definition(history, forget, on_host, ask, finish):
     current = forget(*history.split())
@@ -126,6 +130,21 @@ def test_adoption_recovers_the_definition(history, forget, on_host, ask, finish)
     assert_healthy(len(current[0]))
     assert finish(ask("delete")).state == "succeeded"
     assert on_host() == ()
+
+
+def test_adoption_recovers_members_on_different_bind_addresses(ask, finish):
+    backup, operation = back_up(), ask("bind")
+    failpoints._ARMED["await_member.after_record"] = "raise"
+    with pytest.raises(failpoints.InjectedError):
+        finish(operation)
+    endpoints = queries.cluster_page("a").endpoints
+    backup.put_back()
+
+    actions.adopt_members(ACTOR, "a", fingerprint=observe_page().outdated.fingerprint)
+
+    page = observe_page()
+    assert (page.endpoints, page.verdict.state) == (endpoints, "healthy")
+    assert "bind_change_interrupted" in [warning.code for warning in page.warnings]
 
 
 @pytest.mark.parametrize(

@@ -86,7 +86,7 @@ def test_a_cluster_is_opened_and_narrowed_again(cluster, world, finish):
 
 def test_the_preview_names_ports_endpoints_and_lost_clients(cluster, finish):
     plan = preview(OWN)
-    ports = {(p.purpose, p.address, p.port) for p in plan.bind.opened_ports}
+    ports = {(p.purpose, p.address, p.port) for p in plan.bind_change.opened_ports}
     spec = get_spec()
     assert ports == {
         *(("client", OWN, member.client_port) for member in spec.members),
@@ -94,7 +94,7 @@ def test_the_preview_names_ports_endpoints_and_lost_clients(cluster, finish):
     }
     loopback = tuple(f"http://127.0.0.1:{m.client_port}" for m in spec.members)
     assert plan.endpoints.lost == loopback
-    assert set(loopback) < set(plan.bind.endpoints_before)
+    assert set(loopback) < set(plan.bind_change.endpoints_before)
     assert not preview("0.0.0.0").endpoints.lost
 
     finish(request("0.0.0.0"))
@@ -105,7 +105,7 @@ def test_the_preview_names_ports_endpoints_and_lost_clients(cluster, finish):
     assert [(p.code, p.is_advisory) for p in plan.problems] == [
         ("cuts_off_clients", True)
     ]
-    assert not plan.bind.opened_ports
+    assert not plan.bind_change.opened_ports
     assert not preview(OWN).problems, "nothing opens"
 
 
@@ -117,7 +117,7 @@ def test_the_same_address_only_replaces_ambiguous_advertised_urls(
     assert (Cluster.objects.get().generation, len(world.calls())) == (generation, calls)
 
     Member.objects.update(advertised_host="")  # as earlier releases stored them
-    assert preview("127.0.0.1").bind.is_changing
+    assert preview("127.0.0.1").bind_change.is_changing
     assert finish(request("127.0.0.1", accept=())).state == "succeeded"
 
     spec = get_spec()
@@ -299,7 +299,7 @@ def test_members_on_several_machines_keep_their_addresses(host, world, finish):
     codes = get_rejection_codes("bind", bind_address="10.0.0.1")
     assert codes == ["bind_address_unusable"]
     same = preview("127.0.0.1")
-    assert not same.bind.is_changing
+    assert not same.bind_change.is_changing
     assert "not on 127.0.0.1" in same.client_notes[0]
 
     for address in ("0.0.0.0", "127.0.0.1"):

@@ -169,6 +169,23 @@ def test_a_tls_stage_ends_and_can_be_repeated(form_on, cut_power, cure, finish, 
     assert (done := finish(start(ChangeRequest(kind=kind)))).state == "succeeded", done
 
 
+@pytest.mark.parametrize("choose", [first, last])
+def test_a_change_of_the_bind_address_ends_and_can_be_repeated(
+    form_on, cut_power, cure, finish, choose
+):
+    form_on(tls=True)
+    request = ChangeRequest(kind="bind", bind_address="0.0.0.0")
+    dead = cut_power("start_member", 2, choose)
+    assert (done := finish(start(request))).state == "failed", done
+    cure(dead[0])
+    assert (done := finish(start(request))).state == "succeeded", done
+    spec = Cluster.objects.get().to_spec()
+    assert {spec.bind_address, *(m.bind_address for m in spec.members)} == {
+        "0.0.0.0",
+        "",
+    }
+
+
 @pytest.mark.guarantee
 @pytest.mark.parametrize(
     "step", [StepKind.TAKE_OFFLINE_SNAPSHOT, StepKind.START_MEMBER]

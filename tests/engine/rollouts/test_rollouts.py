@@ -524,3 +524,22 @@ def test_ctrl_c_during_the_planning_stores_no_rollout(fleet):
         upgrade("a")
 
     assert not Rollout.objects.exists()
+
+
+def test_a_file_changes_the_bind_address_only_if_it_differs(fleet, run):
+    fleet("a")
+    Cluster.objects.get().members.update(advertised_host="")  # as in earlier releases
+    same = requests.apply_file(
+        ACTOR, file_of({"name": "a", "bind_address": "127.0.0.1"})
+    )
+    assert (same.clusters, same.rollout) == ((), None)
+    content = file_of({"name": "a", "bind_address": "0.0.0.0"})
+    with pytest.raises(SpecError):
+        requests.apply_file(ACTOR, content)
+
+    plan = requests.apply_file(ACTOR, content, ["published_beyond_loopback"])
+
+    assert any("Peer ports that open" in note for note in plan.clusters[0].notes)
+    assert run(plan).state == "succeeded"
+    assert Cluster.objects.get().bind_address == "0.0.0.0"
+    assert requests.apply_file(ACTOR, content).rollout is None

@@ -1,7 +1,10 @@
 """Opening a cluster on a real machine to a second machine, and closing it again."""
 
+import pytest
+
 from tests import tls_clients
 from tests.scenarios.panels import is_healthy
+from tests.up.panels import until
 
 ACCEPT = ["published_beyond_loopback", "breaks_quorum"]
 
@@ -73,4 +76,31 @@ def test_a_cluster_on_several_machines_listens_on_all_interfaces(site):
         change(site, name, "127.0.0.1")
 
     assert not first.succeeds(on_loopback)
+    assert get_ids(site, name) == ids
+
+
+def test_a_port_of_another_program_on_the_machine_stops_no_member(site):
+    server = site.machines[1]
+    name = site.create_cluster([server], size=1)
+    port = site.endpoints(name)[0].rpartition(":")[2]
+    listen = f"python3 -m http.server {port} --bind {server.address}"
+    server.run(f"systemd-run --unit=other --collect {listen}")
+    try:
+        until(lambda: server.succeeds(f"ss -ltn | grep -F {server.address}:{port}"))
+        for address in (server.address, "0.0.0.0"):
+            done = request(site, name, address)
+            assert (done["state"], done["code"]) == ("rejected", "port_in_use"), done
+    finally:
+        server.run("systemctl stop other")
+
+
+@pytest.mark.parametrize("kind", ["docker"], indirect=True)
+def test_members_stay_within_reach_of_a_panel_that_connects_by_tcp(site):
+    server = site.machines[0]
+    name = site.create_cluster([server], bind_address=server.address, accept=ACCEPT)
+    ids = get_ids(site, name)
+
+    with site.writing(name):
+        change(site, name, "0.0.0.0")
+
     assert get_ids(site, name) == ids

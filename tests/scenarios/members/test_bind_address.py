@@ -9,6 +9,7 @@ import pytest
 from clusters.core.discovery_config import AddressRecord
 from tests import tls_clients
 from tests.continuous_writer import ContinuousWriter
+from tests.etcd_auth import add_user, enable_auth
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.discovery_setup import gateway, version
 from tests.scenarios.panels import is_healthy
@@ -79,8 +80,8 @@ def test_a_cluster_with_tls_and_authentication_opens_and_closes(
     body = create(discovery_panel, name, host, tls=True)
     clients, ports = body["client_ports"], body["client_ports"] + body["peer_ports"]
     files = tls_clients.issue(driven, name, "app")
-    driven.manage("add_etcd_user", name, "app", "--no-password", "--role", "root")
-    driven.manage("enable_auth", name, "--create-users")
+    add_user(driven, name, "app", prefix="key-")
+    enable_auth(driven, name)
     ids = list_members("127.0.0.1", clients[0], files).keys()
 
     try:
