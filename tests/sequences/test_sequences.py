@@ -94,8 +94,9 @@ RUNS = {
         host="processes",
         tls=True,
         checks_choices=False,
-        sequence="record bind:one+kill-worker@40 restore-revision bind:one+cancel@60 "
-        "bind:one+pause@40 undo resize:1 bind:one resize:3",
+        sequence="snapshot record bind:one+kill-worker@40 restore-revision "
+        "bind:one+cancel@60 restore:1 bind:one+pause@40 undo resize:1 bind:one "
+        "resize:3 bind:one+reboot@50",
     ),
     "bind addresses on Docker": Run(
         host="docker",
