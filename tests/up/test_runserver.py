@@ -80,6 +80,7 @@ class Checkout:
 
     def log_in(self):
         page = self.get("/accounts/login/")
+        assert "manage.py createsuperuser" in page
         token = re.search(r'"csrfmiddlewaretoken" value="(\w+)"', page)[1]
         form = {"username": "admin", "password": PASSWORD, "csrfmiddlewaretoken": token}
         self.get("/accounts/login/", form)

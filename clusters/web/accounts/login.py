@@ -26,6 +26,7 @@ from clusters.queries.login_methods import (
     has_second_factor,
     login_methods,
 )
+from clusters.queries.outages import is_development_server
 from clusters.web.accounts.second_factor_forms import CodeForm
 
 CODE_TIMEOUT = timedelta(minutes=5)
@@ -41,7 +42,11 @@ class Login(LoginView):
 
     def get_context_data(self, **kwargs: Any) -> dict[str, Any]:
         oidc = get_oidc_settings()
-        return {**super().get_context_data(**kwargs), "provider": oidc and oidc.name}
+        return {
+            **super().get_context_data(**kwargs),
+            "provider": oidc and oidc.name,
+            "is_development_server": is_development_server(),
+        }
 
     def form_valid(self, form: AuthenticationForm) -> HttpResponse:
         user = form.get_user()
