@@ -118,7 +118,8 @@ def render_help(program: str, args: list[str]) -> str:
 
 def _overview(program: str, translate: Callable[[str], str]) -> list[str]:
     nouns = list(NOUNS)
-    cells = [_list_verbs(noun, 40) for noun in nouns[_WIDE_NOUNS:]]
+    wide = _WIDE_NOUNS - (len(nouns) - _WIDE_NOUNS) % 2  # the others come in pairs
+    cells = [_list_verbs(noun, 40) for noun in nouns[wide:]]
     usage = translate(_("NOUN VERB [CLUSTER] [ARGUMENTS]"))
     return [
         f"etcdpanel {__version__}: " + translate(_("create and manage etcd clusters")),
@@ -126,7 +127,7 @@ def _overview(program: str, translate: Callable[[str], str]) -> list[str]:
         f"{program} {_EXAMPLE}",
         translate(_("Most nouns also have: %s")) % "list show set delete|remove",
         _list_verbs(nouns[0], 80, lines=3),
-        *(_list_verbs(noun, 80) for noun in nouns[1:_WIDE_NOUNS]),
+        *(_list_verbs(noun, 80) for noun in nouns[1:wide]),
         *(f"{cells[at]:<40}{cells[at + 1]}" for at in range(0, len(cells), 2)),
         translate(_("Also: %s. More: help NOUN, help all")) % _EVERYDAY,
         translate(_("Home of this panel: %s")) % from_environment().path,
