@@ -51,9 +51,7 @@ def application_view(cluster_name: str, added: AddedApplication) -> ApplicationV
         login=application.login.value,
         example_key=application.example_key,
         is_enforced=is_enforced,
-        after_enabling=""
-        if is_enforced
-        else describe_enabling(cluster_name, application.name),
+        after_enabling="" if is_enforced else describe_enabling(cluster_name),
         password=added.password,
         certificate=added.certificate,
         examples=tuple(tab.with_notes(one) for tab in tabs for one in tab.examples),
@@ -98,16 +96,12 @@ def issues_certificates(cluster_name: str) -> bool:
     return issuing_generation(cluster.to_spec(cluster.members.all())) is not None
 
 
-def describe_enabling(cluster_name: str, application: str) -> str:
+def describe_enabling(cluster_name: str) -> str:
     """Say what enabling authentication means for an application's examples."""
     text = say("The examples keep working when you enable it.")
     if not issues_certificates(cluster_name):
         text = say(
-            "Until it is on, Python, Java and Node.js cannot log in, so their examples "
-            "use no password, and stop working when you enable it. The other examples "
-            "keep working. The application's page then has examples with a login, and "
-            "so does: {show}",
-            show=f"etcdpanel cluster show {cluster_name} --application {application} "
-            "--language python",
+            "Python, Java and Node.js cannot log in yet: once you enable it, switch to "
+            "their new examples, which use the password. The others keep working."
         )
     return translate(text)

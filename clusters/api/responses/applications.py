@@ -23,7 +23,10 @@ class ApplicationAnswer(Answer):
     login = described("`certificate` or `password`.")
     example_key = described("The key that the examples write.")
     is_enforced = described("False while authentication is off.")
-    after_enabling = described("What enabling authentication means for the examples.")
+    after_enabling = described(
+        "What enabling authentication means for the examples. `GET example/` "
+        "with `application` returns the current ones."
+    )
     password = described("Null if it logs in by certificate. It is not stored.")
     certificate = IssuedCertificateAnswer(
         allow_null=True, help_text="Null if the cluster has no TLS."

@@ -112,6 +112,10 @@ class Command(PanelCommand):
             self.print_json(_as_json(view, paths))
         else:
             self._print_credentials(view, paths)
+            again = ("--application", view.name, "--language", language or "LANGUAGE")
+            command = self.command_line("show_cluster", args.name, *again)
+            self.print_line()
+            self.print_line(_("To print its current examples: %s") % command)
             self._print_example(view, language, location)
         return ExitCode.DONE
 

@@ -10,6 +10,7 @@ from clusters.core.auth.applications import (
     find_application,
 )
 from clusters.core.auth.state import AuthState
+from clusters.core.text import say
 from clusters.core.tls.snippets.services import patroni_namespace
 from clusters.queries.authentication import last_known_auth
 from clusters.queries.clusters.client_commands import client_commands
@@ -20,10 +21,15 @@ from clusters.queries.clusters.connection_examples import (
     connection_examples,
 )
 from clusters.queries.clusters.detail import ClusterPage
+from clusters.queries.texts import translate
 from clusters.queries.tls.client_certificates import CertificateRow
 
 # Their libraries fail if they log in while authentication is off; the others carry on.
 _LOG_IN_ONLY_IF_ENABLED = ("python", "java", "node")
+_WARN_OF_LOGIN = ("etcdctl", "go")
+_LOGIN_IGNORED = say(
+    "For now, it logs the harmless warning “authentication is not enabled”."
+)
 
 
 def application_examples(
@@ -63,6 +69,11 @@ def _without_failing_logins(
     tab: LocationExamples, anonymous: LocationExamples
 ) -> LocationExamples:
     others = {e.key: e for e in anonymous.examples if e.key in _LOG_IN_ONLY_IF_ENABLED}
+    others |= {
+        e.key: replace(e, help=f"{e.help} {translate(_LOGIN_IGNORED)}")
+        for e in tab.examples
+        if e.key in _WARN_OF_LOGIN
+    }
     return replace(tab, examples=tuple(others.get(e.key, e) for e in tab.examples))
 
 

@@ -108,9 +108,7 @@ def _examples_context(
         "name": name,
         "application": application,
         "is_enforced": is_enforced,
-        "after_enabling": ""
-        if is_enforced
-        else describe_enabling(name, application.name),
+        "after_enabling": "" if is_enforced else describe_enabling(name),
         "examples": application_examples(page, application, is_enforced=is_enforced),
     }
 
