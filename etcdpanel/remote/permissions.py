@@ -12,8 +12,10 @@ from clusters.core.flag_synonyms import OUTPUT_FLAGS
 from clusters.management.terminal.interface import STANDARD_INPUT
 
 _OUTPUT_OPTIONS = ("--to", "--output")
-# The verbs that write to their last positional argument, with how many precede it
+# The verbs that write to their last positional argument, with how many precede it.
+# With None, only a flag names the output.
 _OUTPUT_POSITIONS = {
+    "application add": None,
     "snapshot download": 1,
     "key export": 1,
     "cluster export": 1,
@@ -98,7 +100,7 @@ class Permissions:
         yield from map(Path, self._named_outputs())
         if self._command == "export-prometheus":
             yield Path("prometheus")
-        elif self._command == "issue-certificate":
+        elif self._command in {"issue-certificate", "add-application"}:
             yield from (
                 Path(f"{cluster}-{client.strip()}".replace(":", "-"))
                 for cluster in self._values
@@ -106,9 +108,9 @@ class Permissions:
             )
 
 
-def _find_outputs(arguments: Sequence[str], preceding: int) -> Iterator[str]:
+def _find_outputs(arguments: Sequence[str], preceding: int | None) -> Iterator[str]:
     """Yield the values of a verb's output flags, and its last positional argument."""
-    positionals = []
+    positionals, given_by_flag = [], 0
     rest = iter(arguments)
     for word in rest:
         flag, equals, value = word.partition("=")
@@ -116,10 +118,11 @@ def _find_outputs(arguments: Sequence[str], preceding: int) -> Iterator[str]:
             positionals.append(word)
         elif not _SWITCH.fullmatch(flag):
             value = value if equals else next(rest, "")
-            preceding -= flag in _POSITIONAL_FLAGS
+            given_by_flag += flag in _POSITIONAL_FLAGS
             if flag in {*OUTPUT_FLAGS, "--file", "-f", "--folder"}:
                 yield value
-    yield from positionals[preceding:][-1:]
+    if preceding is not None:
+        yield from positionals[preceding - given_by_flag :][-1:]
 
 
 def _is_plain_name(name: str) -> bool:
