@@ -242,6 +242,15 @@ def test_the_panel_may_not_write_to_the_value_of_another_flag(line):
         Permissions(name, arguments).require_write("x")
 
 
+def test_the_panel_may_write_an_applications_files_but_not_to_its_prefix():
+    permissions = Permissions("application add", ["a", "app", "/app/", "--to", "out"])
+
+    for folder in ("out", "a-app"):
+        permissions.require_write_into(folder, ["client.key"])
+    with pytest.raises(PermissionError):
+        permissions.require_write_into("/app/", ["client.key"])
+
+
 def test_hints_have_the_current_spelling(db):
     assert run("cluster list")[1].endswith("etcdpanel cluster create NAME --wait\n")
 
