@@ -215,9 +215,8 @@ def test_invalid_hidden_fields_cause_no_server_error(visitor):
     for seen in ("{", "[1, {}]", '{"a": 1}', "", "[" * 5000):
         page = visitor.post("/clusters/new/", answers, seen=seen)
         assert page.status in {302, 409}
-    page = visitor.post(
-        "/clusters/new/", answers, key="x" * 500, hosts="\x00", check="nonsense"
-    )
+    nonsense = {"key": "x" * 500, "hosts": "\x00", "check": "nonsense"}
+    page = visitor.post("/clusters/new/", answers, name="other", **nonsense)
     assert page.status == 422
 
 

@@ -36,8 +36,8 @@ async function preview() {
     if (!mine.signal.aborted) schedule(QUIET); // retry: the displayed plan is stale
     return;
   }
-  if (sent !== changes) return; // it would undo later input, whose preview is scheduled
-  apply(html);
+  // Defaults for earlier values would undo later input, whose preview is scheduled.
+  apply(html, sent === changes ? [] : ["who-connects", "tls-switch"]);
   previewedChanges = sent;
   markInvalid();
   planCheck();

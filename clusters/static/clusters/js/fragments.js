@@ -50,12 +50,12 @@ export function morph(old, fresh) {
 
 // Updates each page element whose ID matches a top-level element of the response.
 // Returns the parsed response.
-export function apply(html) {
+export function apply(html, skippedIds = []) {
   const response = new DOMParser().parseFromString(html, "text/html");
   showLocalTimes(response);
   for (const fresh of [...response.body.children]) {
     const old = fresh.id && document.getElementById(fresh.id);
-    if (!old) continue;
+    if (!old || skippedIds.includes(old.id)) continue;
     morph(old, fresh);
     old.dispatchEvent(new Event("fragment-applied", { bubbles: true }));
   }
