@@ -147,6 +147,15 @@ def changes_of_clusters(browser, values):
 
 
 @visit
+def applications(browser, _values):
+    browser.get(f"{SHOP}auth/application/?name=shop-1")
+    add = f"{SHOP}auth/add-application/"
+    browser.post(add, {"name": "shop-1", "login": "password"}, status=HTTPStatus.OK)
+    browser.post(add, {"name": "A B", "accept": "prefix_wide"}, status=INVALID)
+    browser.post(f"{SHOP}certificates/new/", {"name": "no-roles"}, status=INVALID)
+
+
+@visit
 def new_clusters(browser, _values):
     for mode in ("discovery_v2", "discovery_v3", "discovery_public", "dns_srv"):
         browser.get(f"/clusters/new/?bootstrap={mode}")

@@ -27,9 +27,15 @@ REVISION = 40
 LEASE = "694d77aa9e38260f"
 USERS = AuthState(
     enabled=True,
-    users={"root": ("root",), "web-app": ("app-keys",), "no-roles": ()},
+    users={
+        "root": ("root",),
+        "web-app": ("app-keys",),
+        "no-roles": (),
+        "shop-1": ("shop-1",),
+    },
     roles={
         "root": (),
+        "shop-1": (Permission(keys=KeyRange.of_prefix(b"/shop-1/")),),
         "app-keys": (
             Permission(keys=KeyRange.of_prefix(b"/app/")),
             Permission(keys=KeyRange(b"/feature-flags"), access=Access.READ),
