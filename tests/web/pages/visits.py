@@ -15,6 +15,7 @@ from django.utils import timezone
 
 from clusters.actions.migration import conflicts, late_writes
 from clusters.actions.takeover import mark_restored
+from clusters.actions.tls import client_certificates
 from clusters.connection_limit import NoFreeConnectionError
 from clusters.core.analysis.finding import find_cause
 from clusters.core.analysis.results import Gap
@@ -152,7 +153,9 @@ def applications(browser, _values):
     add = f"{SHOP}auth/add-application/"
     browser.post(add, {"name": "shop-1", "login": "password"}, status=HTTPStatus.OK)
     browser.post(add, {"name": "A B", "accept": "prefix_wide"}, status=INVALID)
-    browser.post(f"{SHOP}certificates/new/", {"name": "no-roles"}, status=INVALID)
+    browser.get("/clusters/process-1/enable-auth/")
+    with patch.object(client_certificates, "is_auth_enabled", return_value=True):
+        browser.post(f"{SHOP}certificates/new/", {"name": "job"}, status=INVALID)
 
 
 @visit
