@@ -147,6 +147,11 @@ class ClusterPage(ClusterRow):
         return translate(text)
 
     @property
+    def addresses(self) -> tuple[str, ...]:
+        """Return the addresses of the machines on which members are published."""
+        return tuple(dict.fromkeys(m.address for m in self.members if m.address))
+
+    @property
     def can_maintain(self) -> bool:
         """Return whether the panel may compact, defragment and clear alarms."""
         return self.external is None or self.external.allows_maintenance
