@@ -9,7 +9,7 @@ UNTRANSLATED = {
     "age",  # the program
     *("etcd", "etcdctl", "etcdpanel", "Docker", "Compose", "systemd", "CoreDNS", "CPU"),
     *("static", "peer", "Peer", "PEM", "CA", "NTP", "Kubernetes", "SSH"),
-    *("Go", "Patroni", "Python", "curl", "Redis"),
+    *("Go", "Patroni", "Python", "curl", "Redis", "Java", "Node.js", "Homebrew"),
     *("PagerDuty", "Slack", "Telegram", "Webhook", "ntfy", "Discord", "Teams"),
     *(
         "Google",

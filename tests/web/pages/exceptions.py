@@ -5,6 +5,9 @@ SPARSE_MAPPINGS = ("notes", "errors", "entered", "GET")  # by field of a form
 OPTIONAL_VARIABLES = {
     "an argument that only some callers of a partial pass": (
         "alerts/_text_field.html: maxlength",
+        "clusters/_connection_examples.html: id_prefix",
+        "clusters/_copyable.html: id_prefix",
+        "clusters/_example.html: id_prefix",
         "clusters/_notes.html: proposal.warnings",
         "hosts/_problems.html: host.warnings",
         "keys/_row.html: entry.name",

@@ -97,6 +97,9 @@ def clusters_in_each_state(browser, _values):
         browser,
         "/clusters/",
         "dns-1/settings/",
+        "demo/enable-auth/",
+        "k8s/connect/",
+        "plain-1/connect/",
         "plain-1/settings/",
         "restored-1/backups/",
     )

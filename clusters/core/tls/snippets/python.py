@@ -72,9 +72,9 @@ addresses = []
 for name, port in [
 {names}]:
     try:
-        addresses.append(f"{{socket.gethostbyname(name)}}:{{port}}")
+        addresses.append(socket.gethostbyname(name) + ":" + str(port))
     except socket.gaierror as error:  # as for a stopped container
-        print(f"Skipping {{name}}: {{error}}", file=sys.stderr)
+        print("Skipping", name, error, file=sys.stderr)
 if not addresses:
     sys.exit("No member's name resolves here.")
 # The library takes one host, but gRPC accepts a list of IP addresses there.
