@@ -18,7 +18,8 @@ row("rotate-ca/", get(VIEWER), post(OPERATOR, "cluster.rotate_ca"))
 row("ca.crt", get(VIEWER))
 row("server-names/",
     form(OPERATOR, "cluster.change", {"server_names": "etcd.example.com"}))
-row("certificates/new/", form(OPERATOR, "certificate.issue"))
+row("certificates/new/",
+    form(OPERATOR, "certificate.issue", {"accept": ["certificate_without_access"]}))
 row("certificates/<slug:serial>/revoke/", form(OPERATOR, "certificate.revoke"))
 row("auth/", get(VIEWER))
 row("enable-auth/", form(OPERATOR, "etcd_auth.enable"))
