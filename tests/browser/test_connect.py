@@ -60,6 +60,17 @@ def test_the_choice_outlasts_the_page_but_not_a_new_bind_address(tab, cluster):
     expect(page.locator(SHOWN)).to_have_id("example-remote-java")
 
 
+def test_it_opens_on_the_answer_of_the_create_form(tab):
+    page = tab.open("/clusters/new/")
+    page.locator("#id_name").fill("shop")
+    page.locator("[name=who_connects][value=container]").check()
+    page.get_by_role("button", name="Create shop").click()
+    page.wait_for_url("**/operations/**", wait_until="domcontentloaded")
+
+    page = tab.open("/clusters/shop/connect/")
+    expect(page.locator("#endpoints-container")).to_be_visible()
+
+
 def test_a_long_command_scrolls_on_a_phone(tab_with):
     page = open_drawer(tab_with(viewport={"width": 390, "height": 844}))
     overflows = "element => element.scrollWidth > element.clientWidth"
