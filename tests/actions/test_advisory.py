@@ -93,6 +93,7 @@ def test_create_and_its_dry_run_report_it(api, monkeypatch):
         add_warning(monkeypatch, module, "request_problems")
 
     body = {"name": "stock", "version": "3.6.17", "hosts": ["local"]}
+    body["options"] = {"auto_compaction_retention": "1h"}  # or it has a second warning
     plan = api.post("/clusters/?dry_run=true", body).json()
     created = api.post("/clusters/", body).json()
 

@@ -3,8 +3,8 @@ from datetime import timedelta
 
 import pytest
 from django.db import transaction
-from django.db.models import F
-from django.db.models.functions import Now
+from django.db.models import F, Value
+from django.db.models.functions import Concat, Now
 from django.utils import timezone
 
 from clusters.core.plan import Step, StepKind
@@ -193,6 +193,8 @@ def test_a_check_expires():
 @pytest.mark.parametrize("host", ["docker", "local"])
 def test_cluster_spec_round_trips(host, request):
     row = cluster_row(host=request.getfixturevalue(host), options={"pre_vote": True})
+    if host == "docker":
+        row.members.update(advertised_host=Concat(Value("a-"), "name"))
     kind = () if host == "docker" else (process_host(),)
     original_spec = spec(
         *kind,

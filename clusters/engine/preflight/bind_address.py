@@ -76,11 +76,15 @@ def _probe(job: Job, host: str, old: str, new: str, ports: Sequence[int]) -> Non
         _publish(job, host, new, ports)
     else:
         for address in {LOOPBACK, _get_address(job, host)} - {old, ""}:
-            try:
-                _publish(job, host, address, ports)
-            except BackendError as error:
-                if error.code != _NOT_HERE:  # as behind NAT
-                    raise
+            _publish_if_own(job, host, address, ports)
+
+
+def _publish_if_own(job: Job, host: str, address: str, ports: Sequence[int]) -> None:
+    try:
+        _publish(job, host, address, ports)
+    except BackendError as error:
+        if error.code != _NOT_HERE:  # as behind NAT
+            raise
 
 
 def _publish(job: Job, host: str, address: str, ports: Sequence[int]) -> None:

@@ -66,7 +66,6 @@ WRITERS = {
 RENDERED_ELSEWHERE = {
     ("engine", "name"),
     ("docker run", "restart"),
-    ("compose", "name"),
     ("compose", "network"),
     ("compose", "volume"),
 }

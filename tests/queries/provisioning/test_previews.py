@@ -30,7 +30,7 @@ def test_plan_shows_resources_addresses_and_ids(docker):
     assert (first.client_port, first.peer_port) == (23791, 23801)
     assert (first.peer_url, first.client_url) == (
         "http://etcd1:2380",
-        "http://etcd1:2379",
+        "http://a-etcd1:2379",
     )
 
 
