@@ -31,13 +31,14 @@ def test_a_cluster_is_opened_at_the_address_of_its_machine(tab, shop):
     expect(page.get_by_role("link", name="Enable TLS first…")).to_be_visible()
 
     page.locator("label.choice", has_text="all interfaces").click()
-    expect(plan).to_contain_text("127.0.0.1 → 0.0.0.0")
+    expect(plan).to_contain_text("Client ports that open 0.0.0.0:")
     expect(field).to_be_hidden()
     page.locator("[name=who][value=remote]").check()
     field.fill("m1")
     expect(page.get_by_role("alert")).to_contain_text("Use an IP address")
     field.fill("10.0.0.9")
-    expect(plan).to_contain_text("127.0.0.1 → 10.0.0.9")
+    expect(plan).to_contain_text("Clients gain: http://10.0.0.9:")
+    expect(page.locator("#setting-changes")).to_contain_text("127.0.0.1 → 10.0.0.9")
     page.get_by_label("I accept").check()
     page.get_by_role("button", name="Change the bind address").click()
 

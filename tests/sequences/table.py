@@ -161,7 +161,7 @@ STEP_DEFINITIONS = (
         "bind",
         HEALTHY,
         lambda w: ["all", "one"] if on_machines(w) else ["one"],
-        interruptions=(*ROLLING, "reboot"),
+        interruptions=ROLLING,
     ),
     StepDefinition(
         members.upgrade,

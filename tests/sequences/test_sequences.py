@@ -96,7 +96,7 @@ RUNS = {
         checks_choices=False,
         sequence="snapshot record bind:one+kill-worker@40 restore-revision "
         "bind:one+cancel@60 restore:1 bind:one+pause@40 undo resize:1 bind:one "
-        "resize:3 bind:one+reboot@50",
+        "resize:3",
     ),
     "bind addresses on Docker": Run(
         host="docker",

@@ -9,9 +9,11 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from clusters.core.etcd.topology import quorum
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.join import image_steps
+from clusters.core.plan.lifecycle import restartable_members
 from clusters.core.plan.membership import with_target_members
 from clusters.core.plan.order import in_sequence
 from clusters.core.plan.publish import address_steps
@@ -80,7 +82,25 @@ def plan_bind_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Plan the rollback. An unreachable host delays no member before its own."""
     hosts = dict.fromkeys(m.host for m in spec.about if not _is_lost(m, observed))
     images = (step for host in hosts for step in image_steps(spec, host, observed))
-    return in_sequence((*images, *_rolling_steps(spec, observed)))
+    starts = _quorum_steps(spec, observed)
+    return in_sequence((*images, *starts, *_rolling_steps(spec, observed)))
+
+
+def _quorum_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+    """Start the members that a reboot has ended: a peer URL changes only with a quorum.
+
+    The first member to roll back is left out, because it may be unable to start.
+    """
+    down = [
+        member
+        for member in restartable_members(spec, observed)
+        if member in spec.voters
+        and member not in spec.about[:1]
+        and spec.instance(member) in observed.hosts[member.host].instances
+    ]
+    if len(spec.voters) - len(down) < quorum(len(spec.voters)):
+        cause = say("stopped, but its data is intact")
+        yield from (member_step(one, StepKind.START_MEMBER, cause) for one in down)
 
 
 def _rolling_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:

@@ -277,6 +277,7 @@ def _render_change(
         "is_dangerous": action.kind == OperationKind.REMOVE
         or any(problem.code == BREAKS_QUORUM for problem in problems),
         "options": options,
+        "changes_nothing": _changes_nothing(plan),
         "can_run": bool(plan.steps)
         and not _changes_nothing(plan)
         and all(problem.can_accept for problem in plan.problems)

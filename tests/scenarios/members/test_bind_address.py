@@ -12,7 +12,7 @@ from tests.continuous_writer import ContinuousWriter
 from tests.etcd_auth import add_user, enable_auth
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.discovery_setup import gateway, version
-from tests.scenarios.panels import is_healthy
+from tests.scenarios.panels import find_member_processes, is_healthy
 from tests.up.panels import until
 
 HOSTS = ("local", "docker")
@@ -35,6 +35,16 @@ def request(driven, name, address):
     status, answer = ask(driven, name, address)
     assert status == 202, answer
     return answer["operation"]
+
+
+def begin_and_pause(driven, name, address):
+    """Return the operation once it has paused, with members on both addresses."""
+    operation = request(driven, name, address)
+    until(lambda: any(address in one for one in endpoints(driven, name)))
+    driven.ask("POST", f"/operations/{operation}/pause/")
+    until(lambda: driven.operation(operation)["paused_at"])
+    driven.await_check(name, is_healthy)
+    return operation
 
 
 def list_members(address, port, files=None):
@@ -113,11 +123,7 @@ def test_a_port_that_is_taken_meanwhile_rolls_all_members_back(
     before = list_members("127.0.0.1", clients[0])
 
     with writing(driven, name, clients):
-        operation = request(driven, name, own)
-        until(lambda: any(own in one for one in endpoints(driven, name)))
-        driven.ask("POST", f"/operations/{operation}/pause/")
-        until(lambda: driven.operation(operation)["paused_at"])
-        driven.await_check(name, is_healthy)
+        operation = begin_and_pause(driven, name, own)
         port = next(one for one in clients if not find_open(own, [one]))
         with socket.socket() as other:
             other.bind((own, port))
@@ -127,6 +133,23 @@ def test_a_port_that_is_taken_meanwhile_rolls_all_members_back(
     assert (done["state"], done["code"]) == ("failed", "port_in_use"), done
     assert list_members("127.0.0.1", clients[0]) == before
     assert not find_open(own, clients)
+    assert_settled(driven, name, "127.0.0.1")
+
+
+def test_processes_that_all_end_meanwhile_are_rolled_back(discovery_panel, name):
+    driven = discovery_panel.driven
+    clients = create(discovery_panel, name, "local")["client_ports"]
+    before = list_members("127.0.0.1", clients[0])
+
+    with writing(driven, name, clients):
+        operation = begin_and_pause(driven, name, gateway())
+        for process in find_member_processes(driven.panel, name):
+            process.kill()
+        driven.ask("POST", f"/operations/{operation}/resume/")
+        done = driven.ended(operation)
+
+    assert done["state"] == "failed", done
+    assert list_members("127.0.0.1", clients[0]) == before
     assert_settled(driven, name, "127.0.0.1")
 
 
