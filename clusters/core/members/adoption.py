@@ -23,6 +23,7 @@ from clusters.core.plan.definition import with_computed_size
 from clusters.core.plan.replace import next_volume
 from clusters.core.spec import (
     ANY_ADDRESS,
+    LOOPBACK,
     BootstrapMode,
     ClusterSpec,
     MemberSpec,
@@ -33,6 +34,8 @@ from clusters.core.tls_state import NO_TLS, TlsMode, TlsState
 
 # Days for which unused volumes are retained after an adoption.
 UNUSED_VOLUME_DAYS = 7
+# Unlike `parse_url`, it keeps the capital letters and underscores of an alias.
+_CLIENT_URL = re.compile(r"https?://(?P<host>[A-Za-z0-9_.-]+):[0-9]+")
 _IPV4 = re.compile(r"\d+(\.\d+){3}")
 
 
@@ -149,16 +152,20 @@ def with_stand_in_cas(spec: ClusterSpec, stand_in: TlsState) -> ClusterSpec:
 
 
 def _with_own_bind_addresses(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
-    """Apply the addresses of members that a change of the bind address left apart."""
+    """Give a member its own bind address if it listens elsewhere than the others.
+
+    For a published member, 127.0.0.1 stands for the address of its machine.
+    """
 
     def adopt(member: MemberSpec) -> MemberSpec:
         one = found.members.get(member.name)
         if one is None:
             return member
-        shared, bound = replace(member, bind_address=""), one.config.bind_address
-        if spec.bind_address_of(shared) != bound:
-            return replace(member, bind_address=bound)
-        return member if one.is_recorded else shared
+        bound = one.config.bind_address
+        if spec.bind_address_of(member) == bound:
+            return member
+        is_own_address = bound == member.published_address
+        return replace(member, bind_address=LOOPBACK if is_own_address else bound)
 
     return replace(spec, members=tuple(map(adopt, spec.members)))
 
@@ -221,7 +228,10 @@ def _with_settings(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
     expected = full_reference(spec.image, found.repositories[newest.host], version)
     is_same_image = not config.images or expected in config.images
     is_same_network = config.network in {"", spec.network_name}
-    is_own_address = config.bind_address == _published_address(spec, newest, found)
+    bind_address = config.bind_address
+    if bind_address == _published_address(spec, newest, found):
+        was_on_all = spec.bind_address == ANY_ADDRESS
+        bind_address = LOOPBACK if was_on_all else spec.bind_address
     options = {
         name: spec.options[name] if str(spec.options.get(name)) == value else value
         for name, value in config.options.items()
@@ -231,7 +241,7 @@ def _with_settings(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
         version=version,
         image=spec.image if is_same_image else config.images[0],
         options=options,
-        bind_address=spec.bind_address if is_own_address else config.bind_address,
+        bind_address=bind_address,
         network=spec.network if is_same_network else config.network,
         memory=config.memory,
         cpus=config.cpus,
@@ -265,11 +275,12 @@ def _with_advertised_host(
     spec: ClusterSpec, member: MemberSpec, config: InstanceConfig
 ) -> MemberSpec:
     """Apply the host of the instance's client URL, unless its peer URL has the same."""
-    client, peer = parse_url(config.client_url), parse_url(config.peer_url)
+    client = _CLIENT_URL.fullmatch(config.client_url)
     if client is None or member.published_address:
         return member
-    is_default = client.host == (peer.host if peer else spec.host_name(member))
-    return replace(member, advertised_host="" if is_default else client.host)
+    host, peer = client["host"], parse_url(config.peer_url)
+    is_default = host.lower() == (peer.host if peer else spec.host_name(member).lower())
+    return replace(member, advertised_host="" if is_default else host)
 
 
 def _from_instance(

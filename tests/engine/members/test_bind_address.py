@@ -1,6 +1,7 @@
 """Changing the bind address of a running cluster, on the fake engine."""
 
 import os
+import re
 import signal
 
 import pytest
@@ -19,6 +20,7 @@ from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR
 from tests.engine.failpoint_runs import run_in_child, wait_for_status
+from tests.engine.health.test_outdated_definition import back_up
 from tests.engine.machines import add_machines, create_on_machines
 from tests.engine.move_helpers import add_targets, request_move, run_to_pause
 
@@ -307,6 +309,43 @@ def test_members_on_several_machines_keep_their_addresses(host, world, finish):
         assert "10.0.0.1, 10.0.0.2, 10.0.0.3" in done.explanation
         assert_settled(address)
         assert list_members(world) == before
+
+
+def test_adoption_finds_that_members_on_several_machines_were_narrowed(
+    host, world, finish
+):
+    finish(create_on_machines("a", add_machines(world)))
+    sweep.check_clusters()
+    finish(request("0.0.0.0"))
+    sweep.check_clusters()
+    backup = back_up()
+    assert finish(request("127.0.0.1")).state == "succeeded"
+    backup.put_back()
+    sweep.check_clusters()
+
+    actions.adopt_members(ACTOR, "a")
+
+    assert_settled("127.0.0.1")
+
+
+def test_members_on_several_machines_can_finish_after_an_adoption(host, world, finish):
+    finish(create_on_machines("a", add_machines(world)))
+    sweep.check_clusters()
+    backup, operation = back_up(), request("0.0.0.0")
+    failpoints._ARMED["await_member.after_record"] = "raise"
+    with pytest.raises(failpoints.InjectedError):
+        finish(operation)
+    backup.put_back()
+    sweep.check_clusters()
+
+    actions.adopt_members(ACTOR, "a")
+
+    sweep.check_clusters()
+    warnings = {one.code: one.do for one in queries.cluster_page("a").warnings}
+    advised = re.findall(
+        r"--bind-address ([\d.]+)", warnings["bind_change_interrupted"]
+    )
+    assert sorted(advised) == ["0.0.0.0", "127.0.0.1"]
 
 
 def test_a_member_that_has_moved_is_narrowed_only_with_consent(form, world, finish):

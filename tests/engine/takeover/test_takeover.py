@@ -49,6 +49,17 @@ def refusal(**options):
     return refused.value.code, str(refused.value)
 
 
+@pytest.mark.parametrize("alias", ["Store", "my_store"])
+def test_an_advertised_alias_is_kept_as_it_is_written(alias, form):
+    form(size=1, member_aliases={"etcd1": (alias,)}, advertised_hosts=(alias,))
+    start_new_panel()
+
+    take_over()
+
+    spec = Cluster.objects.get().to_spec()
+    assert spec.client_url(spec.members[0]) == f"http://{alias}:2379"
+
+
 @pytest.fixture
 def spanning(form_on_machines):
     form_on_machines(5, 3)
