@@ -12,7 +12,6 @@ from clusters.loopback import get_loopback_id, is_earlier_boot, is_same_loopback
 from etcdpanel.remote.target import is_loopback
 
 _UNSPECIFIED = {"0.0.0.0", "::"}  # noqa: S104 (only compared)
-_CLUSTER_FLAGS = {"--cluster", "--cluster=true"}
 
 
 def choose_endpoints(access: Mapping[str, Any], *, is_panel_here: bool) -> list[str]:
@@ -46,7 +45,7 @@ def without_cluster_flag(
     if not advertised or set(advertised) == set(endpoints):
         return arguments
     end = arguments.index("--") if "--" in arguments else len(arguments)
-    kept = [word for word in arguments[:end] if word not in _CLUSTER_FLAGS]
+    kept = [word for word in arguments[:end] if word.partition("=")[0] != "--cluster"]
     return [*kept, *arguments[end:]]
 
 

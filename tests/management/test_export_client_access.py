@@ -84,3 +84,18 @@ def test_an_external_clusters_credentials_stay_in_the_panel(manage):
     assert (done.json()["ca"], done.json()["client"]) == (pair.certificate, None)
     assert "planted" not in done.out
     assert "PRIVATE" not in done.out
+
+
+@pytest.mark.parametrize(("serving", "is_reported"), [(2, True), (1, False)])
+def test_etcdctl_learns_that_external_members_advertise_loopback(
+    db, manage, serving, is_reported
+):
+    """Without an endpoint for each member, only --cluster finds the others."""
+    answers, url = answers_of(("a", "b"), serving), "http://localhost:2379"
+    members = tuple(replace(m, client_urls=(url,)) for m in answers[0].report.members)
+    answers = [replace(a, report=replace(a.report, members=members)) for a in answers]
+    check_with("k8s", answers)
+
+    access = manage("export_client_access", "k8s").json()
+
+    assert (url in access["advertised_urls"]) == is_reported

@@ -111,6 +111,7 @@ def test_etcdctl_follows_no_advertised_url_that_may_lead_elsewhere(run):
 
     assert run(access | {"advertised_urls": [LOCAL]}, *line) == [REMOTE, "defrag"]
     assert run(access | {"advertised_urls": [REMOTE]}, *line) == [REMOTE, *line]
+    assert run(access | {"advertised_urls": [LOCAL]}, "--cluster=True") == [REMOTE]
 
 
 def write_program(folder, content="#!/bin/sh\n"):

@@ -1,11 +1,12 @@
 """What a client needs to reach a cluster, without any credentials."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from clusters.core.clients.locations import describe_machine
+from clusters.core.external.members import ExternalMember
 from clusters.core.network.urls import is_loopback
 from clusters.core.text import Text, say
 from clusters.loopback import get_loopback_id
@@ -33,7 +34,8 @@ class ClientAccess:
 
     `loopback_ids` identify the members' machines, with "" for an unknown one; see
     `clusters.loopback`. On any other, `remote_endpoints` replace those on loopback, and
-    `refusal` says what to do if there are none.
+    `refusal` says what to do if there are none. etcdctl gets no `--cluster` if there
+    are `advertised_urls` that differ from its endpoints.
     """
 
     endpoints: tuple[str, ...]
@@ -80,7 +82,8 @@ def _managed_access(page: ClusterPage, locations: ClientLocations) -> ClientAcce
 def _external_access(page: ClusterPage) -> ClientAccess:
     urls = tuple(endpoint.url for endpoint in page.client_endpoints)
     remote = tuple(url for url in urls if not _is_loopback_url(url))
-    via, note = find_cluster(page.name).external.via, ""
+    external = find_cluster(page.name).external
+    via, note = external.via, ""
     loopback_id = get_loopback_id()
     if via is not None:
         loopback_id = find_loopback_id(build_host_candidates([via])[via.name])
@@ -101,9 +104,21 @@ def _external_access(page: ClusterPage) -> ClientAccess:
         # The machines behind its other addresses are not known.
         loopback_ids=(loopback_id,) if remote != urls else (),
         remote_endpoints=remote,
-        advertised_urls=(),
+        advertised_urls=_find_misleading_urls(external.members, is_remote=bool(remote)),
         refusal=_explain_refusal(page.name, machine),
     )
+
+
+def _find_misleading_urls(
+    members: Sequence[ExternalMember], *, is_remote: bool
+) -> tuple[str, ...]:
+    """Return the advertised URLs if one is on loopback, as it is by etcd's default.
+
+    On the members' machine, they are the only way to a member without an endpoint.
+    """
+    urls = tuple(url for member in members for url in member.client_urls)
+    are_needed = not (is_remote or all(member.endpoint for member in members))
+    return urls if any(map(_is_loopback_url, urls)) and not are_needed else ()
 
 
 def _explain_refusal(name: str, machine: Text | str) -> str:
@@ -122,7 +137,10 @@ def _has_tls(urls: Iterable[str]) -> bool:
 
 
 def _is_loopback_url(url: str) -> bool:
-    host = urlsplit(url).hostname or ""
+    try:
+        host = urlsplit(url).hostname or ""
+    except ValueError:  # an external member can advertise any text
+        return False
     return host == "::1" or is_loopback(host)
 
 
