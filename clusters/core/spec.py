@@ -113,7 +113,7 @@ class MemberSpec:
     has left permanently. `is_stopped` means a user stopped it, so it stays stopped.
 
     `tls` is set while a rolling change has given it another state than the cluster's.
-    `bind_address` is set from its turn in a change of the bind address to the end.
+    `bind_address` is set likewise, from the member's restart until the change ends.
 
     A member of an external cluster has no host, and its ports mean nothing. The panel
     reaches it at `external_url`, or not at all if that is empty.

@@ -51,8 +51,11 @@ def inherit_advertised_host(
     chosen = [other for other in spec.members if other.advertised_host]
     if not chosen or member.published_address:
         return ""
+    # An interrupted change leaves members of one host on different addresses.
+    listener = member.host, spec.bind_address_of(member)
     for other in chosen:
-        if other.host == member.host and not spec.advertises_container(other):
+        is_alike = (other.host, spec.bind_address_of(other)) == listener
+        if is_alike and not spec.advertises_container(other):
             return other.advertised_host
     if any(map(spec.advertises_container, chosen)):
         return get_container_name(spec, member)

@@ -152,7 +152,7 @@ def relocate_members(relocation: Relocation) -> ClusterSpec:
 
 
 def _with_current_hosts(relocation: Relocation, spec: ClusterSpec) -> ClusterSpec:
-    """Keep members from advertising the address of a machine that they have left."""
+    """Keep members from using the address of a machine that they have left."""
     before, machines = relocation.spec, relocation.candidates
     if (spec.hosts, spec.bind_address) == (before.hosts, before.bind_address):
         return spec
@@ -160,7 +160,7 @@ def _with_current_hosts(relocation: Relocation, spec: ClusterSpec) -> ClusterSpe
         replace(m, advertised_host=choose_advertised_host(spec, m, machines))
         if m.advertised_host and not spec.advertises_container(m)
         else m
-        for m in spec.members
+        for m in (replace(one, bind_address="") for one in spec.members)
     )
     return replace(spec, members=members)
 

@@ -193,7 +193,9 @@ def _pair_nested(
         yield f"member_aliases.{name}", aliases.get(name), value
     yield from _pair_members(spec, wanted)
     advertised = [spec.advertised_client(member).host for member in spec.members]
-    if (hosts := wanted.get("advertised_hosts")) and {*hosts}.isdisjoint(advertised):
+    # Published members advertise their machines, whatever was requested.
+    hosts = () if spec.is_published else wanted.get("advertised_hosts")
+    if hosts and {*map(str.lower, hosts)}.isdisjoint(map(str.lower, advertised)):
         yield "advertised_hosts", advertised, hosts
 
 

@@ -13,8 +13,12 @@ from clusters.core.compose.exporter import export_compose
 from clusters.core.compose.importer import read_compose
 from clusters.core.errors import SpecError
 from clusters.core.members.allocation import allocate_members
+from clusters.core.members.bind_address import find_changing_members, with_bind_address
 from clusters.core.members.relocation import Relocation, relocate_members
+from clusters.core.plan.definition import with_member
 from clusters.core.provisioning.builder import build_spec
+from clusters.core.rollouts.differences import describe_spec, find_differences
+from clusters.core.rollouts.fields import THRESHOLDS, WINDOW
 from clusters.core.spec import HostKind
 from clusters.core.tls.names import server_names
 from tests.builders import host_candidates, machine, process_host, spec
@@ -194,3 +198,59 @@ def test_an_export_keeps_its_names_and_a_copy_of_it_does_not_take_them():
     assert imported_url(document, "a") == "http://a-etcd1:2379"
     assert imported_url(document, "b") == "http://b-etcd1:2379"
     assert not read_compose(document, name="b", version="").request.member_aliases
+
+
+def interrupted(definition, **fields):
+    """Return the definition after a change has reached only the first member."""
+    return with_member(definition, replace(definition.members[0], **fields))
+
+
+def test_a_new_member_does_not_advertise_the_address_of_an_interrupted_change():
+    definition = interrupted(spec(ENGINE), bind_address=OWN, advertised_host=OWN)
+
+    (member,) = allocate_members(definition, 1, host_candidates(ENGINE))
+
+    assert definition.client_url(member) == "http://a-etcd4:2379"
+
+
+def test_a_recovery_elsewhere_drops_the_address_of_an_interrupted_change():
+    before = interrupted(spec(ENGINE), bind_address=OWN, advertised_host=OWN)
+    relocation = Relocation(
+        spec=before,
+        unreachable={"m1"},
+        candidates=host_candidates(ENGINE, machine(2)),
+        hosts=("m2",),
+    )
+    moved = relocate_members(relocation)
+
+    assert moved.client_url(moved.members[0]) == f"http://{NAME}"
+    assert moved.endpoint(moved.members[0]) == LOOPBACK
+
+
+@pytest.mark.parametrize(
+    ("engines", "bind_address", "hosts"),
+    [
+        ([ENGINE], OWN, ["DB.example.org"] * 3),
+        ([ENGINE, machine(2), machine(3)], ALL, ["etcd1", "etcd2", "etcd3"]),
+    ],
+)
+def test_a_cluster_does_not_differ_from_the_hosts_that_it_was_given(
+    engines, bind_address, hosts
+):
+    given = {"bind_address": bind_address, "advertised_hosts": hosts}
+    definition = spec(*engines, tls=True, **given)
+    settings = {"snapshots": {"hours": None}, "auto_defragment": False}
+    current = describe_spec(definition) | settings | {THRESHOLDS: {}, WINDOW: None}
+
+    assert find_differences(definition, current, given) == {}
+
+
+def test_setting_all_interfaces_again_advertises_a_new_address_of_the_machine():
+    before = spec(ENGINE, bind_address=ALL, tls=True)
+    renumbered = replace(ENGINE, address="10.0.0.7")
+    assert summarize(before, renumbered)[2] == "10.0.0.7:23791"
+
+    after = with_bind_address(before, ALL, host_candidates(renumbered))
+
+    assert find_changing_members(before, after) == ("etcd1", "etcd2", "etcd3")
+    assert summarize(after, renumbered)[2] == "10.0.0.7:23791*"
