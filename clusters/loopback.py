@@ -1,7 +1,8 @@
 """Identifiers that tell whether two processes have the same loopback interface.
 
 An ID is BOOT/NAMESPACE@HOSTNAME. Cloned machines differ in their boot IDs, and a
-container differs from its machine in its network namespace.
+container differs from its machine in its network namespace. A worker in a container
+cannot see the engine's namespace, and names a bridge that only that one has.
 """
 
 import os
@@ -26,9 +27,19 @@ def get_loopback_id() -> str:
     return f"{interface}@{socket.gethostname()}"
 
 
-def is_same_loopback(one: str, other: str) -> bool:
-    """Return whether both IDs are known, and name the same interface."""
-    return bool(one) and one.partition("@")[0] == other.partition("@")[0]
+def build_bridge_id(bridge: str) -> str:
+    """Return the ID of the namespace on this machine that has the bridge."""
+    return f"{get_loopback_id().partition('/')[0]}/{bridge}@"
+
+
+def is_own_loopback(recorded: str) -> bool:
+    """Return whether the ID is known, and is that of this process's interface."""
+    boot, _, namespace = recorded.partition("@")[0].partition("/")
+    own_boot, _, own_namespace = get_loopback_id().partition("@")[0].partition("/")
+    return boot == own_boot and (
+        namespace == own_namespace
+        or any(namespace == name for _index, name in socket.if_nameindex())
+    )
 
 
 def is_earlier_boot(recorded: str, current: str) -> bool:

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 from urllib.parse import urlsplit
 
-from clusters.loopback import get_loopback_id, is_earlier_boot, is_same_loopback
+from clusters.loopback import get_loopback_id, is_earlier_boot, is_own_loopback
 from etcdpanel.remote.target import is_loopback
 
 _UNSPECIFIED = {"0.0.0.0", "::"}  # noqa: S104 (only compared)
@@ -22,12 +22,12 @@ def choose_endpoints(access: Mapping[str, Any], *, is_panel_here: bool) -> list[
         is_here = is_panel_here and not access.get("note")
         return endpoints if is_here or not has_loopback else []
     ids, own = access["loopback_ids"], get_loopback_id()
-    if has_loopback and ids and all(is_same_loopback(one, own) for one in ids):
+    if has_loopback and ids and all(map(is_own_loopback, ids)):
         return endpoints
     if has_loopback:
         endpoints = access["remote_endpoints"]
     is_elsewhere = bool(ids) and all(
-        one and not is_same_loopback(one, own) and not is_earlier_boot(one, own)
+        one and not is_own_loopback(one) and not is_earlier_boot(one, own)
         for one in ids
     )
     # Many machines have the same private address, such as that of Docker's bridge.

@@ -113,7 +113,10 @@ def _execute(
 
 
 def _environment(flags: Mapping[str, str]) -> dict[str, str]:
-    """Drop the variables that the flags replace: etcdctl refuses to have both."""
-    names = [*flags, "discovery_srv"] if "endpoints" in flags else flags
+    """Drop the variables that the flags replace: etcdctl refuses to have both.
+
+    ETCDCTL_CLUSTER would replace the endpoints too.
+    """
+    names = [*flags, "discovery_srv", "cluster"] if "endpoints" in flags else flags
     replaced = {f"ETCDCTL_{name.upper()}" for name in names}
     return {name: text for name, text in os.environ.items() if name not in replaced}

@@ -1,6 +1,7 @@
 """The Compose stack: privileges of its services, and clusters on the same engine."""
 
 import json
+import subprocess
 
 import pytest
 
@@ -15,6 +16,7 @@ from tests.scenarios.panels import (
     unique,
 )
 from tests.scenarios.stack import Compose, Stack, require_images
+from tests.shells import install_command
 from tests.up.panels import until
 
 LINE = "3.6"
@@ -219,3 +221,20 @@ def test_compose_down_leaves_nothing(compose):
     assert compose.left() != []
     compose.down()
     assert compose.left() == []
+
+
+def test_etcdctl_runs_on_the_engines_machine_but_not_in_the_stack(
+    stack, name, tmp_path
+):
+    stack.succeeded(stack.create(name, "docker", size=1, **ports(1)))
+    line = ("etcdpanel", "etcdctl", name, "put", "hello", "world")
+    login = {
+        "ETCDPANEL_URL": f"http://127.0.0.1:{stack.panel.port}",
+        "ETCDPANEL_TOKEN": stack.token,
+    }
+
+    with pytest.raises(AssertionError, match=f"docker exec {name}-etcd1 etcdctl"):
+        stack.compose("exec", "-T", "web", *line)
+    environment = install_command(tmp_path) | login
+    assert subprocess.check_output(line, env=environment, timeout=120) == b"OK\n"
+    stack.succeeded(stack.delete(name))

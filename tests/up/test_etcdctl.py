@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import psutil
 import pytest
 
-from clusters.loopback import get_loopback_id
+from clusters.loopback import build_bridge_id, get_loopback_id
 from etcdpanel.etcdctl import main as etcdctl
 from etcdpanel.etcdctl.main import find_flags, split_arguments
 from etcdpanel.etcdctl.program import find_etcdctl
@@ -66,6 +66,9 @@ def run(monkeypatch, tmp_path):
         ([ELSEWHERE], "https://localhost:1", [], None),
         ([ELSEWHERE], "http://[::1]:1", [], None),
         ([HERE, ELSEWHERE], LOCAL, [], None),
+        ([build_bridge_id("lo")], LOCAL, [], [LOCAL]),
+        ([build_bridge_id("br-absent")], LOCAL, [], None),
+        (["boot/lo@"], LOCAL, [], None),
         ([""], LOCAL, [], None),
         ([], REMOTE, [REMOTE], [REMOTE]),
     ],

@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 from clusters.core.errors import BackendError
 from clusters.core.etcd.images import full_reference
 from clusters.core.etcd.releases import MINOR_RELEASES, Version, known_version
+from clusters.core.network.engine_address import is_local_url
 from clusters.core.observed import HostFacts
 from clusters.core.text import say
 from clusters.disk import free_disk_space
@@ -19,7 +20,7 @@ from clusters.drivers.addresses import is_external, local_address, resolve
 from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.parsing import list_tags, normalize_repository
 from clusters.drivers.docker.registry_cache import RegistryCache
-from clusters.loopback import get_loopback_id
+from clusters.loopback import build_bridge_id, get_loopback_id
 
 # Some mirrors claim to have every tag.
 _MAX_PATCHES_AHEAD = 30
@@ -31,10 +32,10 @@ def collect_facts(
     connection: Connection,
     repository: str,
     pullable: RegistryCache,
-    runs_in_container: Callable[[], bool],
+    find_own_container: Callable[[], Mapping[str, Any] | None],
 ) -> HostFacts:
     """Return the host's facts; an error is reported in them, not raised."""
-    facts = _collect_engine_facts(connection, repository, pullable, runs_in_container)
+    facts = _collect_engine_facts(connection, repository, pullable, find_own_container)
     if connection.forwarded is None:
         return facts
     keys = connection.forwarded.ssh.fingerprints
@@ -45,7 +46,7 @@ def _collect_engine_facts(
     connection: Connection,
     repository: str,
     pullable: RegistryCache,
-    runs_in_container: Callable[[], bool],
+    find_own_container: Callable[[], Mapping[str, Any] | None],
 ) -> HostFacts:
     try:
         with connection.use_client() as client:
@@ -55,7 +56,7 @@ def _collect_engine_facts(
             connection.check_identity(engine, connection.connect().engine)
             _require_linux(engine)
             tags = list_tags(client.images(name=normalize_repository(repository)))
-        address, loopback_id = _locate_machine(connection, engine, runs_in_container)
+        address, loopback_id = _locate_machine(connection, engine, find_own_container)
         free, size = _disk_usage(connection, engine)
     except BackendError as error:
         return HostFacts(
@@ -94,18 +95,35 @@ def free_bytes(connection: Connection, volume: str) -> int | None:
 def _locate_machine(
     connection: Connection,
     engine: Mapping[str, Any],
-    runs_in_container: Callable[[], bool],
+    find_own_container: Callable[[], Mapping[str, Any] | None],
 ) -> tuple[str, str]:
     """Return the probable address of the engine's machine, and its loopback ID."""
     if connection.forwarded is not None:
         return connection.forwarded.detect_address(), connection.forwarded.loopback_id
+    if own := find_own_container():  # which sees only its own interfaces
+        return "", _identify_by_bridge(own)
     connected = connection.connect()
-    if connected.is_local:  # a container sees only its own interfaces
-        return ("", "") if runs_in_container() else (local_address(), get_loopback_id())
-    host = urlsplit(connected.engine.url).hostname
+    if connected.is_local:
+        return local_address(), get_loopback_id()
+    url = connected.engine.url
+    host = urlsplit(url).hostname
     in_swarm = str((engine.get("Swarm") or {}).get("NodeAddr") or "")
     addresses = (*(resolve(host) if host else ()), in_swarm)
-    return next(filter(is_external, addresses), ""), ""
+    address = next(filter(is_external, addresses), "")
+    # An engine in a virtual machine, such as Colima's, forwards its ports to this one.
+    is_here = connected.engine.socket or (url.startswith("tcp:") and is_local_url(url))
+    return address, get_loopback_id() if is_here else ""
+
+
+def _identify_by_bridge(container: Mapping[str, Any]) -> str:
+    """Return the engine's loopback ID, by the network that the container began on.
+
+    Docker names its bridge after its random ID. The default network's matches none.
+    """
+    networks = container["NetworkSettings"]["Networks"] or {}
+    network = networks.get(container["HostConfig"]["NetworkMode"]) or {}
+    network_id = network.get("NetworkID", "")
+    return build_bridge_id(f"br-{network_id[:12]}") if network_id else ""
 
 
 def _clock_ahead(

@@ -53,7 +53,7 @@ class DockerInspector:
 
     def facts(self) -> HostFacts:
         return facts.collect_facts(
-            self._engine, self._repository, self._pullable, self._runs_in_container
+            self._engine, self._repository, self._pullable, self._own_container
         )
 
     def find_image(self, reference: str) -> ObservedImage | None:

@@ -10,7 +10,7 @@ from clusters.core.clients.locations import ClientLocation, describe_machine
 from clusters.core.health.status import MemberStatus
 from clusters.core.text import say
 from clusters.core.tls.snippets.quoting import shell_word
-from clusters.loopback import get_loopback_id, is_same_loopback
+from clusters.loopback import is_own_loopback
 from clusters.queries.authentication import last_known_auth
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import ClientCommands
@@ -39,8 +39,7 @@ def etcdctl_shortcuts(
     title = translate(say("With etcdpanel"))
     text = _panel_commands(cluster.name, commands, key, user)
     # A panel in a container has its own loopback interface, as another machine has.
-    own = get_loopback_id()
-    is_here = all(is_same_loopback(find_loopback_id(h), own) for h in machines.values())
+    is_here = all(is_own_loopback(find_loopback_id(h)) for h in machines.values())
     if locations.machine.urls and is_here:
         advice = say("Run this where the panel runs. It fills in the connection.")
         yield Shortcut(
