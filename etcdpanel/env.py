@@ -4,7 +4,6 @@ Django is imported only to raise an error, because the launcher also reads its s
 here and must stay small.
 """
 
-import codecs
 import io
 import os
 import re
@@ -91,6 +90,11 @@ def folders(name: str) -> list[Path]:
     return [Path(part).expanduser().absolute() for part in parts]
 
 
+def has_secret(name: str) -> bool:
+    """Return whether a secret is set, without reading its file, which may be a pipe."""
+    return is_set(name) or is_set(f"{name}_FILE")
+
+
 def secret(name: str, *, default: str = "", keeps_mark: bool = False) -> str:
     """Return the variable's value, or the content of the file named by NAME_FILE.
 
@@ -101,14 +105,16 @@ def secret(name: str, *, default: str = "", keeps_mark: bool = False) -> str:
         return text(name, default=default)
     if is_set(name):
         raise_invalid(f"{name} and {name}_FILE are both set: keep one of them")
+    from clusters.core.byte_order import get_marked_encoding, without_mark
+
     try:
         content = Path(path).read_bytes()
-        encoding = "utf-8" if keeps_mark else "utf-8-sig"
-        if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-            encoding = "utf-16"
-        value = io.TextIOWrapper(io.BytesIO(content), encoding).read().strip()
+        value = io.TextIOWrapper(
+            io.BytesIO(content), get_marked_encoding(content)
+        ).read()
     except (OSError, UnicodeDecodeError) as error:
         raise_invalid(f"{name}_FILE cannot be read: {error}")
+    value = (value if keeps_mark else without_mark(value)).strip()
     if not value:
         raise_invalid(f"{name}_FILE is empty: {path}")
     return value

@@ -99,7 +99,7 @@ def _prepare_for(args: list[str]) -> None:
             from etcdpanel.runserver import prepare_environment
 
             prepare_environment(arguments)
-        case ["migrate", *_] if not env.secret("ETCDPANEL_DATABASE_URL"):
+        case ["migrate", *_] if not env.has_secret("ETCDPANEL_DATABASE_URL"):
             if not (found := home.from_environment()).path.exists():
                 found.create()
 

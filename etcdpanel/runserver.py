@@ -36,7 +36,7 @@ def prepare_environment(arguments: list[str]) -> None:
     os.environ[STARTED_BY_VARIABLE] = "runserver"
     home = panel_home.from_environment()
     home.create()
-    if not env.secret("ETCDPANEL_REDIS_URL"):
+    if not env.has_secret("ETCDPANEL_REDIS_URL"):
         worker_broker.reserve_address(home)
 
 

@@ -7,6 +7,7 @@ from datetime import timedelta
 
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.byte_order import without_mark
 from etcdpanel import (
     __version__,
     allowed_hosts,
@@ -70,7 +71,7 @@ PANEL_MEMORY_SOCKET = ""  # the fake backend's; only tests set it
 PANEL_STARTED_BY = env.text(installation.STARTED_BY_VARIABLE)
 PANEL_WORKER_COMMAND = installation.format_service_command(PANEL_STARTED_BY, "worker")
 PANEL_REDIS_COMMAND = installation.format_service_command(PANEL_STARTED_BY, "redis")
-PANEL_HAS_OWN_REDIS = bool(env.secret("ETCDPANEL_REDIS_URL"))
+PANEL_HAS_OWN_REDIS = env.has_secret("ETCDPANEL_REDIS_URL")
 PANEL_IN_CONTAINER = installation.IS_CONTAINER
 
 # Allowed hosts and proxies
@@ -105,9 +106,10 @@ if not SECRET_KEY and HTTPS:
     )
 PANEL_SECRET_KEY_FILE = None if SECRET_KEY else HOME.secret_key
 SECRET_KEY = SECRET_KEY or home.get_or_create_secret(HOME.secret_key)
-SECRET_KEY_FALLBACKS = env.secret(
-    "ETCDPANEL_SECRET_KEY_FALLBACKS", keeps_mark=True
-).split()
+_fallbacks = env.secret("ETCDPANEL_SECRET_KEY_FALLBACKS", keeps_mark=True)
+SECRET_KEY_FALLBACKS = list(
+    dict.fromkeys(_fallbacks.split() + without_mark(_fallbacks).split())
+)
 # These only decrypt. Unlike fallbacks, they keep no session valid.
 PANEL_PREVIOUS_KEYS_FILE = HOME.previous_keys
 PANEL_PREVIOUS_KEYS = home.read_lines(HOME.previous_keys)

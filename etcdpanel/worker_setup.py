@@ -41,7 +41,7 @@ def provide_broker(conf: Any) -> None:
     """Run the embedded broker, unless another is configured or the launcher runs it."""
     home = panel_home.from_environment()
     is_default = conf.broker_url in {NO_BROKER_URL, home.embedded_broker_url()}
-    if env.secret("ETCDPANEL_REDIS_URL") or not is_default or get_holder(home):
+    if env.has_secret("ETCDPANEL_REDIS_URL") or not is_default or get_holder(home):
         return
     worker_broker.start(home)
     conf.update(CELERY_BROKER_URL=home.embedded_broker_url())

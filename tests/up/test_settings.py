@@ -25,7 +25,7 @@ PRODUCTION = {
 }
 
 
-def manage(tmp_path, *arguments, **environment):
+def manage(tmp_path, *arguments, piped=None, **environment):
     inherited = {k: v for k, v in os.environ.items() if not k.startswith("ETCDPANEL_")}
     settings = {
         "DJANGO_SETTINGS_MODULE": "etcdpanel.settings",
@@ -35,6 +35,7 @@ def manage(tmp_path, *arguments, **environment):
         [sys.executable, "manage.py", *arguments],
         env={**inherited, **OFFLINE, **settings, **environment},
         cwd=ROOT,
+        input=piped,
         capture_output=True,
         text=True,
         check=False,
@@ -201,6 +202,28 @@ def test_empty_unreadable_or_duplicate_secret_is_rejected(
 
     with pytest.raises(ImproperlyConfigured, match=complaint):
         env.secret("ETCDPANEL_SECRET_KEY")
+
+
+@pytest.mark.parametrize(
+    ("name", "url"),
+    [("REDIS_URL", "redis://127.0.0.1:1/0"), ("DATABASE_URL", "sqlite:///{}/db")],
+)
+def test_a_secret_may_come_from_a_pipe(tmp_path, name, url):
+    variable = {f"ETCDPANEL_{name}_FILE": "/dev/stdin"}
+
+    done = manage(tmp_path, "migrate", "--help", piped=url.format(tmp_path), **variable)
+
+    assert done.returncode == 0, done.stderr
+
+
+def test_an_earlier_key_is_tried_with_and_without_the_mark_of_its_file(tmp_path):
+    (tmp_path / "keys").write_text("first second", encoding="utf-8-sig")
+    script = "from django.conf import settings as s; print(s.SECRET_KEY_FALLBACKS)"
+    variable = {"ETCDPANEL_SECRET_KEY_FALLBACKS_FILE": str(tmp_path / "keys")}
+
+    done = manage(tmp_path, "shell", "--no-imports", "-c", script, **variable)
+
+    assert done.stdout.strip() == str(["\ufefffirst", "second", "first"]), done.stderr
 
 
 def test_other_databases_are_refused():

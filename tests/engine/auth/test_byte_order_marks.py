@@ -21,6 +21,7 @@ FILES = {
     "utf-8": codecs.BOM_UTF8 + f"{PASSWORD}\r\n".encode(),
     "utf-16-le": codecs.BOM_UTF16_LE + f"{PASSWORD}\r\n".encode("utf-16-le"),
     "utf-16-be": codecs.BOM_UTF16_BE + f"{PASSWORD}\r\n".encode("utf-16-be"),
+    "utf-32": f"{PASSWORD}\r\n".encode("utf-32"),
 }
 each_file = pytest.mark.parametrize("content", FILES.values(), ids=FILES)
 
