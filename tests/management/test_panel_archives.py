@@ -12,6 +12,7 @@ from django.core.management import call_command
 from django.db import DatabaseError, connection
 
 from clusters.actions.backups import panel
+from clusters.core.backups.destinations import MIN_PASSPHRASE_LENGTH
 from clusters.core.errors import PanelError
 from clusters.models import AuditEntry, Cluster, Installation, MetricChunk
 from clusters.models.folder_identity import require_folder
@@ -232,3 +233,12 @@ def test_not_even_an_admin_may_call_the_actions(tmp_path):
         panel.backup_panel(admin, tmp_path / "panel.archive", PASSPHRASE)
     with pytest.raises(PanelError, match="only on the panel's machine"):
         panel.restore_panel(admin, "", [], PASSPHRASE)
+
+
+def test_a_passphrase_that_was_long_enough_with_its_mark_still_is(manage, tmp_path):
+    file = tmp_path / "marked.txt"
+    file.write_text("x" * (MIN_PASSPHRASE_LENGTH - 1), encoding="utf-8-sig")
+
+    done = manage("backup_panel", str(tmp_path / "new"), f"--passphrase-file={file}")
+
+    assert done.code == 0, done.err

@@ -17,7 +17,6 @@ from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.backups.destinations import MIN_PASSPHRASE_LENGTH
 from clusters.core.backups.faulty_files import advise_passphrase
 from clusters.core.backups.key_file import KEY_FILE, KeyFiles
-from clusters.core.byte_order import without_mark
 from clusters.core.errors import BackendError, SpecError, field_problem
 from clusters.core.text import Text, say
 from clusters.models import Place
@@ -95,7 +94,7 @@ def _require_new_key_file(keys: KeyFiles, passphrase: str, *, is_new: bool) -> N
             "(--new-key-file), which makes it the destination's passphrase."
         )
         raise _passphrase_error("passphrase_wrong", text)
-    if len(without_mark(passphrase)) < MIN_PASSPHRASE_LENGTH:
+    if len(passphrase) < MIN_PASSPHRASE_LENGTH:
         text = say("Use at least {least} characters.", least=MIN_PASSPHRASE_LENGTH)
         raise _passphrase_error("passphrase_short", text)
 

@@ -26,7 +26,6 @@ from clusters.core.backups.destinations import (
 from clusters.core.backups.manifest import FOLDER
 from clusters.core.backups.panel_archives import choose_archive, previous_archive
 from clusters.core.backups.sas_tokens import READ_ACCESS, sas_problems
-from clusters.core.byte_order import without_mark
 from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.spec import HostKind
 from clusters.core.text import say
@@ -74,7 +73,7 @@ class RestoredPanel:
 def backup_panel(actor: Actor, path: Path, passphrase: str) -> int:
     """Write an archive of the database and the secret keys, and return its size."""
     _require_local(actor)
-    if len(without_mark(passphrase)) < MIN_PASSPHRASE_LENGTH:
+    if len(passphrase) < MIN_PASSPHRASE_LENGTH:
         text = say("Use at least {least} characters.", least=MIN_PASSPHRASE_LENGTH)
         problem = Problem(field="passphrase-file", code="passphrase_short", text=text)
         raise SpecError([problem])
