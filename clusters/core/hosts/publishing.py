@@ -7,7 +7,6 @@ from clusters.core.network.urls import is_loopback
 from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
 from clusters.core.spec import ANY_ADDRESS, ClusterSpec
 from clusters.core.text import say
-from clusters.core.tls.extra_names import parse_address
 
 NO_TLS = "no_tls"
 
@@ -41,16 +40,6 @@ def is_published_request(
         request.bind_address
     )
     return is_unspecific and any(not host.is_loopback_reachable for host in chosen)
-
-
-def is_beyond_loopback(
-    request: ClusterRequest, chosen: Sequence[HostCandidate]
-) -> bool:
-    """Return whether the new cluster's traffic can come from other machines."""
-    is_bound = bool(parse_address(request.bind_address)) and not is_loopback(
-        request.bind_address
-    )
-    return is_bound or spans_machines(chosen) or is_published_request(request, chosen)
 
 
 def new_member_address(spec: ClusterSpec, host: HostCandidate) -> str:
