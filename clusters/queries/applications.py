@@ -7,6 +7,7 @@ from clusters.core.auth.state import AuthState
 from clusters.core.errors import field_error
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import issuing_generation
+from clusters.models.external_rules import require_managed
 from clusters.queries.authentication import is_auth_enabled, last_known_auth
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.connection_examples import Example, find_example
@@ -62,6 +63,7 @@ def find_client_example(
     cluster: ClusterPage, language: str, location: str, application: str = ""
 ) -> Example:
     """Return one of Connect's examples, or of the application with this name."""
+    require_managed(cluster.name)
     if not application:
         return find_example(cluster, language, location)
     state, _seen_at = last_known_auth(cluster.name) or (AuthState(), None)

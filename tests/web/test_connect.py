@@ -9,6 +9,7 @@ from clusters.models.authorities import create_authority
 from clusters.queries.clusters.connection_examples import CLIENTS
 from tests import builders
 from tests.management.conftest import manage
+from tests.routes import given
 from tests.web.test_credentials import observe
 
 __all__ = ["manage"]
@@ -69,6 +70,13 @@ def test_a_container_gets_the_certificate_files(visitor, docker):
     builders.cluster_row("demo", tls=INITIAL_TLS.as_json())
     command = visitor.get(PATH).root.id("docker-run").text
     assert command.endswith('--volume "$PWD":/client \\ --workdir /client IMAGE')
+
+
+def test_a_login_gets_its_variables_and_a_hint_about_the_key(visitor, docker):
+    observe(builders.cluster_row("demo"), wants_login=True)
+    root = visitor.get(PATH).root
+    assert "--env ETCD_USER --env ETCD_PASSWORD" in root.id("docker-run").text
+    assert "replace hello with a key that" in root.id("connect-content").text
 
 
 def test_a_container_shares_the_network_of_processes_on_loopback(visitor):
@@ -210,3 +218,15 @@ def test_rest_has_the_same_examples(visitor, docker):
     refused = visitor.client.get(REST, {"language": "kube-apiserver"})
     assert refused.status_code == 400
     assert "cannot log in with a password" in refused.text
+
+
+def test_the_command_has_the_json_of_rest(visitor, manage, docker):
+    builders.cluster_row("demo")
+    printed = manage("show_cluster", "demo", "--language=etcdctl", "--json").json()
+    assert printed == visitor.client.get(REST).json()
+
+
+def test_an_external_cluster_is_not_searched_for_applications(manage, db):
+    given.external({})
+    done = manage("show_cluster", "external", "--application=app")
+    assert "is an external cluster" in done.err

@@ -112,11 +112,7 @@ class Command(PanelCommand):
             self.print_json(_as_json(view, paths))
         else:
             self._print_credentials(view, paths)
-            again = ("--application", view.name, "--language", language or "LANGUAGE")
-            command = self.command_line("show_cluster", args.name, *again)
-            self.print_line()
-            self.print_line(_("To print its current examples: %s") % command)
-            self._print_example(view, language, location)
+            self._print_example(args.name, view, language, location)
         return ExitCode.DONE
 
     def _write(self, name: str, issued: IssuedCertificate, folder: Path) -> list[Path]:
@@ -149,12 +145,18 @@ class Command(PanelCommand):
             self.print_line(f"export ETCD_PASSWORD={view.password}")
 
     def _print_example(
-        self, view: ApplicationView, language: str, location: str
+        self, name: str, view: ApplicationView, language: str, location: str
     ) -> None:
         here = [each for each in view.examples if each.location == location]
         if not here:
             return
         example = next((each for each in here if each.key == language), here[0])
+        again = ("--application", view.name, "--language", example.key)
+        command = self.command_line(
+            "show_cluster", name, *again, "--location", location
+        )
+        self.print_line()
+        self.print_line(_("To print its current examples: %s") % command)
         self.print_line()
         if language not in {"", example.key}:
             self.print_line(
@@ -168,9 +170,7 @@ class Command(PanelCommand):
 def _as_json(view: ApplicationView, paths: list[Path]) -> dict[str, Any]:
     """Return the fields of the REST response, without a key that is in a file."""
     shown = asdict(view) | {"files": [str(path) for path in paths]}
-    for example in shown["examples"]:
-        example["language"] = example.pop("key")
-        del example["uses_gateway"]
+    shown["examples"] = [example.as_json() for example in view.examples]
     if paths:
         del shown["certificate"]["key"]
     return shown

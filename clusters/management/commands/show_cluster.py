@@ -91,7 +91,7 @@ class Command(PanelCommand):
             page, args.language, args.location, args.application
         )
         if args.json:
-            self.print_json(asdict(example))
+            self.print_json(example.as_json())
         else:
             self.print_error(example.help)
             self.print_line(example.text)

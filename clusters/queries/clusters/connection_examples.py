@@ -10,7 +10,6 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.core.tls.client_files import format_endpoints
 from clusters.core.tls.snippets import client_snippets
-from clusters.models.external_rules import require_managed
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import (
     client_commands,
@@ -32,6 +31,7 @@ LOCATION_TITLES: Mapping[ClientLocation, Text] = {
 # These are configured, not programmed.
 SERVICES = ("patroni", "kubernetes")
 CLIENTS = ("etcdctl", "curl", "python", "go", "java", "node", *SERVICES)
+_LOGIN_VARIABLES = ("ETCD_USER", "ETCD_PASSWORD")
 _OTHER_NAMES = {
     "golang": "go",
     "node.js": "node",
@@ -54,6 +54,11 @@ class Example:
     text: str
     help: str
     uses_gateway: bool
+
+    def as_json(self) -> dict[str, str]:
+        """Return the fields of the REST response."""
+        shown = {"location": self.location, "language": self.key, "title": self.title}
+        return shown | {"text": self.text, "help": self.help}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -92,13 +97,25 @@ class ConnectionExamples:
     chosen: str
     wants_login: bool
     containers: ContainerAccess
-    docker_run: str
+    has_tls: bool
     locations: tuple[LocationExamples, ...]
 
     @property
     def languages(self) -> list[Example]:
         """Return one example in each language; all locations have the same ones."""
         return max((one.languages for one in self.locations), key=len)
+
+    @property
+    def docker_run(self) -> str:
+        """Return the command that gives a container what the examples need."""
+        tab = self.get(ClientLocation.CONTAINER)
+        parts = [f"docker run --network {shlex.quote(tab.access.network)}"]
+        if self.has_tls:
+            parts += ['--volume "$PWD":/client', "--workdir /client"]
+        texts = "".join(example.text for example in tab.examples)
+        if variables := [name for name in _LOGIN_VARIABLES if name in texts]:
+            parts.append(" ".join(f"--env {name}" for name in variables))
+        return " \\\n  ".join(parts) + " IMAGE"
 
     def get(self, location: str) -> LocationExamples:
         return next(one for one in self.locations if one.access.location == location)
@@ -161,7 +178,7 @@ def connection_examples(
         chosen=_likeliest_location(spec, views),
         wants_login=commands.wants_login,
         containers=cluster.from_containers,
-        docker_run=_docker_run(views.container.network, has_tls=commands.has_tls),
+        has_tls=commands.has_tls,
         locations=tuple(map(build, ClientLocation)),
     )
 
@@ -178,13 +195,6 @@ def _likeliest_location(spec: ClusterSpec, views: ClientLocations) -> str:
     return (widest if widest.urls else views.machine).location
 
 
-def _docker_run(network: str, *, has_tls: bool) -> str:
-    """Return the command for a client; with TLS, in the folder of its files."""
-    files = ['--volume "$PWD":/client', "--workdir /client"] if has_tls else []
-    parts = [f"docker run --network {shlex.quote(network)}", *files]
-    return " \\\n  ".join(parts) + " IMAGE"
-
-
 def find_example(
     cluster: ClusterPage,
     language: str,
@@ -196,7 +206,6 @@ def find_example(
     The defaults, for "", are etcdctl and the main location. `among` are those of an
     application, instead of Connect's.
     """
-    require_managed(cluster.name)
     language = parse_language(language or "etcdctl")
     tab = (among or connection_examples(cluster)).get(
         require_location(cluster, location)

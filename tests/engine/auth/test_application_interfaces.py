@@ -45,6 +45,7 @@ def test_the_page_shows_the_password_once_and_offers_to_enable(cluster, operator
     password = PASSWORD.search(page.text)[1]
     assert logs_in("app", password)
     assert "/app/hello" in page.root.id("application-examples").text
+    assert page.root.id("docker-run").text.endswith("--env ETCD_PASSWORD IMAGE")
     path = page.root.id("not-enforced").one("a")["href"]
     (box,) = boxes(operator.get(f"{BASE}enable-auth/"))
     done = operator.post(path, accept=box, root_password="secret", repeated="secret")
@@ -148,6 +149,7 @@ def test_the_command_writes_private_files_and_prints_no_key(form, command, tmp_p
 
     assert stat.S_IMODE((tmp_path / "a-app/client.key").stat().st_mode) == 0o600
     assert "does not work" in done.out
+    assert "--application app --language etcdctl" in done.out
     assert "put /app/hello world" in done.out
     assert "--force" in command("app", "--accept=application_exists").err
     assert "key" not in command("b", "--json", "--to=b").json()["certificate"]
