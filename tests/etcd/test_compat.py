@@ -1,5 +1,6 @@
 """etcd3 works with current libraries and is imported only through `compat`."""
 
+import ast
 import subprocess
 import sys
 from pathlib import Path
@@ -44,9 +45,10 @@ def test_grpc_is_not_imported_before_the_first_probe():
 def test_nothing_else_imports_etcd3_grpc_or_its_stubs():
     importers = []
     for path in sorted((REPO / "clusters").rglob("*.py")):
-        lines = [line.split() for line in path.read_text().splitlines()]
-        imports = [words for words in lines if words[:1] in (["import"], ["from"])]
-        roots = {words[1].partition(".")[0] for words in imports if len(words) > 1}
+        nodes = list(ast.walk(ast.parse(path.read_text())))  # not the examples' text
+        names = [a.name for n in nodes if isinstance(n, ast.Import) for a in n.names]
+        names += [n.module or "" for n in nodes if isinstance(n, ast.ImportFrom)]
+        roots = {name.partition(".")[0] for name in names}
         if roots & {"etcd3", "grpc", "aetcd"}:
             importers.append(path.relative_to(REPO).as_posix())
     assert importers == ["clusters/etcd/compat.py"]
