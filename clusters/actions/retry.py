@@ -162,7 +162,8 @@ def _request_again(actor: Actor, kind: OperationKind, old: Operation) -> Operati
             ),
         )
     if kind == OperationKind.CREATE:
-        return create_cluster(actor, ClusterRequest.from_json(old.request))
+        request = ClusterRequest.from_json(old.request)
+        return create_cluster(actor, request, is_retry=True)
     if old.is_drill and old.cluster:
         destination = old.request["destination"]
         return start_drill(actor, old.cluster_name, destination=destination)

@@ -154,6 +154,7 @@ def _add_argument(parser: CommandParser, argument: Argument) -> None:
     if argument.positional:
         parser.add_argument(
             argument.name,
+            metavar=argument.name.replace("_", "-"),
             type=int if argument.kind == FieldKind.NUMBER else str,
             nargs=None if argument.required else "?",
             default=None if argument.required else argument.default,

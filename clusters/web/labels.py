@@ -306,6 +306,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "certificate_without_access": _("the certificate can do nothing for now"),
     "application_exists": _("the existing user gets new credentials"),
     "earlier_certificates": _("the earlier certificates have this access too"),
+    "prefix_not_enforced": _("the prefix is not enforced yet"),
     "prefix_wide": _("the application has access to these keys too"),
     "prefix_shared": _("the application shares keys with these roles"),
     "replaces_panel_password": _("the panel's own password is discarded"),

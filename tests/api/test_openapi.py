@@ -85,7 +85,7 @@ def test_every_url_is_in_the_schema():
         (operations.OperationAnswer, operation_views.OperationProgress, ()),
         (operations.StepAnswer, operation_views.StepLine, ()),
         (operations.LineAnswer, operation_views.EventLine, ()),
-        (plans.PlanAnswer, previews.PlanPreview, ("spec",)),
+        (plans.PlanAnswer, previews.PlanPreview, ("spec", "is_on_own_machine")),
         (plans.PlannedMemberAnswer, previews.PlannedMember, ()),
         (plans.PlannedStepAnswer, previews.PlannedStep, ()),
         (plans.CheckAnswer, check_views.CheckView, ()),

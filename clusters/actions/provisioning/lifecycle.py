@@ -64,7 +64,11 @@ _MAX_ATTEMPTS = 3
 
 @action("cluster.create", Policy.CHANGE_PANEL, cluster="request.name")
 def create_cluster(
-    actor: Actor, request: ClusterRequest, *, previewed: str = ""
+    actor: Actor,
+    request: ClusterRequest,
+    *,
+    previewed: str = "",
+    is_retry: bool = False,
 ) -> Operation:
     """Save the cluster definition and start the create operation.
 
@@ -73,7 +77,8 @@ def create_cluster(
     """
     create = partial(_create, actor, request, previewed)
     operation = run_idempotent(actor, OperationKind.CREATE, request.as_json(), create)
-    report_compaction_default(request)
+    if not is_retry:  # the first request has reported it
+        report_compaction_default(request)
     return operation
 
 

@@ -41,10 +41,16 @@ def dns_srv_spec():
     return replace(definition, members=members, bootstrap=mode, ticket=discovery_config)
 
 
+def stored(definition):
+    """Return the definition as a release before 0.8.0 stored it."""
+    members = (replace(member, advertised_host="") for member in definition.members)
+    return replace(definition, members=tuple(members))
+
+
 def test_hashes_of_existing_members_are_stable():
     known = {
-        "static": hash_of(spec(version="3.6.17")),
-        "a zone": hash_of(dns_srv_spec()),
+        "static": hash_of(stored(spec(version="3.6.17"))),
+        "a zone": hash_of(stored(dns_srv_spec())),
         "a process": hash_of(spec(process_host(), version="3.6.17")),
     }
     assert known == {

@@ -33,9 +33,10 @@ UNTRANSLATED = {
     *("ago", "latest", "offsite", "app", "services", "image", "snapshot"),
     *("auth", "enable", "user", "password"),
     *("sh", "bash", "systemctl", "disable", "UNIT", "FINGERPRINTS", "LOST"),
+    *("jq", "SCOPE"),
     # Of the sample rows
     *("root", "demo", "world", "pretended", "engine", "docker", "nginx", "pid"),
-    *("ann", "version", "is"),
+    *("ann", "version", "is", "job"),
     *("REST", "API", "OpenAPI", "JSON", "RFC", "HTTP", "Bearer", "JavaScript"),
     *("URL", "ID", "IP", "DNS", "SRV", "TLS", "raft", "WAL", "UTC", "PUT"),
     *("KiB", "MiB", "GiB", "TiB", "GB", "MB", "KB", "ms", "bytes"),
@@ -49,6 +50,7 @@ CHINESE_CHARACTER = re.compile("[\u4e00-\u9fff]")
 SHOWN = ("title", "aria-label", "placeholder", "alt", "data-label", "data-word")
 CODE = {"code", "pre", "script", "style", "title"}
 COMMAND = re.compile(rf"etcdpanel ({'|'.join([*VERBS, *TOP_LEVEL])})(?![a-z-])")
+ETCD_ERROR = re.compile("“(permission denied|authentication is not enabled)”")
 WORD = re.compile(r"(?<![\w./:@={-])[A-Za-z]{2,}(?!\w|[./:@=}-]+\w|})")
 
 
@@ -68,7 +70,8 @@ def find_english(root, path="/"):
 
 
 def _words(text, allowed):
-    return [word for word in WORD.findall(COMMAND.sub("", text)) if word not in allowed]
+    prose = ETCD_ERROR.sub("", COMMAND.sub("", text))
+    return [word for word in WORD.findall(prose) if word not in allowed]
 
 
 def texts(element):

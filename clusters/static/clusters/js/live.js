@@ -41,7 +41,7 @@ export function watchOutages() {
   if (!notices) return;
   setInterval(async () => {
     if (document.hidden || !notices.childElementCount) return;
-    const html = await fetchFragment(notices.dataset.source);
+    const html = await fetchFragment(`${notices.dataset.source}?part=live`);
     const fresh = new DOMParser().parseFromString(html ?? "", "text/html").getElementById("outages");
     if (fresh) morph(notices, fresh);
   }, 5000);
