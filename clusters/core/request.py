@@ -140,7 +140,10 @@ class ClusterRequest:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HostCandidate:
-    """A host available for members. `leased` maps allocated ports to clusters.
+    """A host available for members.
+
+    `leased` maps allocated ports to clusters, and `freed` those of recently deleted
+    ones, whose clients may still dial them.
 
     Hosts with the same `machine` share their ports; it is empty for the panel's own.
     Other machines reach it at `address`, which is empty if unknown. A host that
@@ -154,6 +157,7 @@ class HostCandidate:
     image_repository: str = ""
     facts: HostFacts | None = None
     leased: Mapping[int, str] = field(default_factory=dict)
+    freed: Mapping[int, str] = field(default_factory=dict)
     machine: str = ""
     address: str = ""
     zone: str = ""

@@ -17,6 +17,8 @@ from clusters.models.encryption import decrypt_fields
 from clusters.models.installation import Installation
 
 _PLAIN_FIELDS = tuple(name for name in HOST_FIELDS if name not in SECRET_FIELDS)
+# Few, so that the ports of new clusters stay within a firewall's range.
+_REMEMBERED_CLUSTERS = 5
 _CONNECTION_FIELDS = (
     *("address", "jump_host", "worker", "host_key", "jump_host_key"),
     *("authentication", "encrypted_credentials", "data_folder"),
@@ -75,6 +77,8 @@ class Host(models.Model):
     trial = models.JSONField(null=True, editable=False)
     # The epoch that was last found recorded there.
     epoch = models.PositiveBigIntegerField(default=0, db_default=0, editable=False)
+    # The name and client ports of the clusters that were deleted last, oldest first.
+    freed_ports = models.JSONField(null=True, editable=False)
 
     class Meta:
         ordering: ClassVar = ["name"]
@@ -123,6 +127,17 @@ class Host(models.Model):
     def connection(self) -> dict[str, str]:
         """Return the columns that decide what a check reaches, and how."""
         return {name: getattr(self, name) for name in _CONNECTION_FIELDS}
+
+    @property
+    def freed(self) -> dict[int, str]:
+        """Return the name of the deleted cluster by each of its client ports."""
+        return {port: name for name, ports in self.freed_ports or () for port in ports}
+
+    def record_freed_ports(self, cluster: str, ports: list[int]) -> None:
+        """Let new clusters avoid them: an application may still be writing there."""
+        others = [entry for entry in self.freed_ports or () if entry[0] != cluster]
+        self.freed_ports = [*others, [cluster, ports]][-_REMEMBERED_CLUSTERS:]
+        self.save(update_fields=["freed_ports"])
 
     def to_settings(self, secrets: Mapping[str, str] | None = None) -> HostSettings:
         """Return the editable settings; they include only the given secrets."""

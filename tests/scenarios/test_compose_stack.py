@@ -169,6 +169,23 @@ def test_worker_joins_and_leaves_the_cluster_network(stack, name):
     assert not on_network(stack.compose.container("worker"), f"{name}-net")
 
 
+def test_etcdctl_runs_on_the_engines_machine_but_not_in_the_stack(
+    stack, name, tmp_path
+):
+    stack.succeeded(stack.create(name, "docker", size=1, **ports(1)))
+    line = ("etcdpanel", "etcdctl", name, "put", "hello", "world")
+    login = {
+        "ETCDPANEL_URL": f"http://127.0.0.1:{stack.panel.port}",
+        "ETCDPANEL_TOKEN": stack.token,
+    }
+
+    with pytest.raises(AssertionError, match=f"docker exec {name}-etcd1 etcdctl"):
+        stack.compose("exec", "-T", "web", *line)
+    environment = install_command(tmp_path) | login
+    assert subprocess.check_output(line, env=environment, timeout=120) == b"OK\n"
+    stack.succeeded(stack.delete(name))
+
+
 def test_recreated_worker_rejoins_its_clusters(stack, name):
     stack.succeeded(stack.create(name, "docker", size=1, **ports(1)))
     before = stack.compose.container("worker")
@@ -221,20 +238,3 @@ def test_compose_down_leaves_nothing(compose):
     assert compose.left() != []
     compose.down()
     assert compose.left() == []
-
-
-def test_etcdctl_runs_on_the_engines_machine_but_not_in_the_stack(
-    stack, name, tmp_path
-):
-    stack.succeeded(stack.create(name, "docker", size=1, **ports(1)))
-    line = ("etcdpanel", "etcdctl", name, "put", "hello", "world")
-    login = {
-        "ETCDPANEL_URL": f"http://127.0.0.1:{stack.panel.port}",
-        "ETCDPANEL_TOKEN": stack.token,
-    }
-
-    with pytest.raises(AssertionError, match=f"docker exec {name}-etcd1 etcdctl"):
-        stack.compose("exec", "-T", "web", *line)
-    environment = install_command(tmp_path) | login
-    assert subprocess.check_output(line, env=environment, timeout=120) == b"OK\n"
-    stack.succeeded(stack.delete(name))

@@ -32,6 +32,8 @@ class MemberHealthFacts(TypedDict, total=False):
     operation: str
     started_at: str
     exit_code: int | None
+    # Another program has its client port, whatever the `cause` of its state.
+    is_port_taken: bool
     # Reported by a member that answers. A silent one has `last_id` instead.
     id: str
     last_id: str

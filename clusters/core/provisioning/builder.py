@@ -236,7 +236,9 @@ def _port_block(
         return (usual,)
     count = request.size + request.extra_members
     preferred = {port for pair in request.preferred_ports for port in pair}
-    block = free_block(count, {*candidate.leased, *named, *preferred})
+    taken = {*candidate.leased, *named, *preferred}
+    dialed = {port for port, name in candidate.freed.items() if name != request.name}
+    block = free_block(count, taken | dialed) or free_block(count, taken)
     if block is None:
         text = say("{host} has no free range of ports left.", host=candidate.name)
         raise SpecError([Problem(field="hosts", code="ports_used_up", text=text)])

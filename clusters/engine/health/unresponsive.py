@@ -33,7 +33,7 @@ def diagnose_unresponsive_member(
                 [member.client_port], [PortHolder(report.port_holder)]
             ),
             say("Stop it, or move it to another port. The member needs this port."),
-        )
+        ) | {"is_port_taken": True}
     is_running = instance is not None and instance.state == RunState.RUNNING
     if report.error != NO_ANSWER or not is_running or not peer_port_hangs:
         return {}

@@ -83,6 +83,8 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
         record_unreached(operation)
         for schedule in SnapshotSchedule.objects.filter(cluster__in=clusters):
             ChangeSegment.keep_window(schedule)
+        if operation.kind == OperationKind.DELETE:
+            _record_freed_ports(operation)
         clusters.delete()
     elif record.kind == StepKind.EXAMINE_CLUSTER:
         external = ExternalCluster.objects.get(cluster__operations=operation)
@@ -176,6 +178,14 @@ def _save_bind_address(
     is_open = widest_location(after) == ClientLocation.REMOTE
     kept = [code] if is_open and (is_new or code in cluster.accepted) else []
     cluster.accepted = [*(one for one in cluster.accepted if one != code), *kept]
+
+
+def _record_freed_ports(operation: Operation) -> None:
+    members = list(Member.objects.filter(cluster=operation.cluster_id))
+    hosts = Host.objects.filter(pk__in=[member.host_id for member in members])
+    for host in hosts.order_by("pk").select_for_update():
+        ports = [member.client_port for member in members if member.host_id == host.pk]
+        host.record_freed_ports(operation.cluster_name, ports)
 
 
 def _request_base(cluster: Cluster, before: ClusterSpec, after: ClusterSpec) -> None:

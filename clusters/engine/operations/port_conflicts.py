@@ -106,10 +106,13 @@ def _find_busy_ports(spec: ClusterSpec, backends: Backends) -> dict[str, set[int
 
 
 def get_ports_of_other_clusters(host: str, cluster: Cluster) -> set[int]:
-    """Return the ports of a host's machine that are leased to other clusters."""
-    leases = PortLease.objects.filter(host__name__in=get_hosts_on_machine(host))
-    others = leases.exclude(member__cluster=cluster)
-    return set(others.values_list("port", flat=True))
+    """Return the ports of a host's machine that other clusters have or lately had."""
+    hosts = Host.objects.filter(name__in=get_hosts_on_machine(host))
+    others = PortLease.objects.filter(host__in=hosts).exclude(member__cluster=cluster)
+    freed = (
+        p for row in hosts for p, name in row.freed.items() if name != cluster.name
+    )
+    return {*others.values_list("port", flat=True), *freed}
 
 
 def _save_ports(

@@ -14,8 +14,9 @@ from clusters.models.credentials import LoginLostError
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.detail import ClusterPage, cluster_page
 from clusters.queries.clusters.locations import (
-    ClientLocations,
+    client_locations,
     find_loopback_id,
+    find_taken_ports,
     load_machines,
 )
 from clusters.queries.hosts.candidates import build_host_candidates
@@ -51,21 +52,34 @@ class ClientAccess:
 
 def client_access(name: str) -> ClientAccess:
     page = cluster_page(name)
-    if page.client_locations is None:
-        return _external_access(page)
-    return _managed_access(page, page.client_locations)
+    return _managed_access(page) if page.is_managed else _external_access(page)
 
 
-def _managed_access(page: ClusterPage, locations: ClientLocations) -> ClientAccess:
+def _managed_access(page: ClusterPage) -> ClientAccess:
     cluster = find_cluster(page.name)
     spec, machines = cluster.to_spec(cluster.members.all()), load_machines(cluster)
-    urls = locations.machine.urls or tuple(one.url for one in page.client_endpoints)
-    has_tls = _has_tls(urls)
+    # Another etcd may have taken a stopped member's port since the last check.
+    stopped = {member.name for member in spec.voters if member.is_stopped}
+    excluded = stopped | find_taken_ports(cluster)
+    locations = client_locations(spec, machines, excluded)
+    reachable = (m for m in spec.voters if m.name not in excluded)
+    urls = locations.machine.urls or tuple(
+        spec.published_client(m).url for m in reachable
+    )
+    has_tls = _has_tls(urls or page.client_urls)
     refusal = [_explain_refusal(page.name, describe_machine(spec, machines))]
     if command := page.from_containers.etcdctl:
         text = say("In a member's container: {line}", line=command)
         refusal.append(translate(text))
     refusal.append(locations.remote.cure)
+    if not urls:
+        text = say(
+            "Nothing was sent: each member of {name} is stopped, or another program "
+            "has its port. See what to do with `{command}`.",
+            name=page.name,
+            command=f"etcdpanel cluster show {page.name}",
+        )
+        refusal = [translate(text)]
     return ClientAccess(
         endpoints=urls,
         version=page.version,

@@ -9,7 +9,6 @@ from clusters.core.etcd.access import Endpoint
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.etcd.releases import Version
 from clusters.core.etcd.topology import failures_left, failures_survived, quorum
-from clusters.core.health.issue import IssueCode
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.network.urls import is_loopback
 from clusters.core.plan.discovery import get_discovery_target
@@ -32,6 +31,7 @@ from clusters.queries.clusters.host_losses import HostLossView, host_losses
 from clusters.queries.clusters.locations import (
     ClientLocations,
     client_locations,
+    find_taken_ports,
     load_machines,
 )
 from clusters.queries.external.details import ExternalView, external_view
@@ -189,7 +189,7 @@ def cluster_page(name: str, *, scope: ClusterScope = ALL_CLUSTERS) -> ClusterPag
     spec = cluster.to_spec(cluster.members.all())
     members = member_rows(cluster, spec)
     external = external_view(cluster)
-    taken = {m.name for m in members if m.cause == IssueCode.FOREIGN_PROCESS}
+    taken = find_taken_ports(cluster)
     if external:
         locations, endpoints = None, tuple(map(Endpoint.from_url, external.endpoints))
     else:

@@ -11,6 +11,7 @@ from clusters.core.clients.locations import (
     widest_location,
 )
 from clusters.core.etcd.access import Endpoint
+from clusters.core.health.issue import IssueCode
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec
 from clusters.loopback import get_loopback_id, is_earlier_boot
@@ -70,6 +71,18 @@ def find_loopback_id(host: HostCandidate) -> str:
     if not host.machine and (recorded is None or is_earlier_boot(recorded, own)):
         return own
     return recorded or ""
+
+
+def find_taken_ports(cluster: Cluster) -> set[str]:
+    """Return the members whose client port another program had at the last check."""
+    seen = {m.name: getattr(m, "observation", None) for m in cluster.members.all()}
+    facts = {name: one.member_facts for name, one in seen.items() if one is not None}
+    return {
+        name
+        for name, one in facts.items()
+        # Earlier releases stored only the cause.
+        if one.get("is_port_taken") or one.get("cause") == IssueCode.FOREIGN_PROCESS
+    }
 
 
 def client_locations(

@@ -22,12 +22,14 @@ def build_host_candidates(hosts: Iterable[Host]) -> dict[str, HostCandidate]:
     """Build the candidates from host rows that are already loaded."""
     keys = machine_keys(hosts)
     machines: dict[str, list[int]] = {}
+    freed: dict[str, dict[int, str]] = {}
     for host in hosts:
         machines.setdefault(keys[host.name], []).append(host.pk)
+        freed.setdefault(keys[host.name], {}).update(host.freed)
     leased = {machine: _LeasedPorts(ids) for machine, ids in machines.items()}
     return {
-        host.name: _candidate(host, keys[host.name], leased[keys[host.name]])
-        for host in hosts
+        host.name: _candidate(host, key, leased[key], freed[key])
+        for host, key in ((host, keys[host.name]) for host in hosts)
     }
 
 
@@ -60,7 +62,9 @@ def default_host() -> str:
     return choose_default_host(host_candidates().values())
 
 
-def _candidate(host: Host, machine: str, leased: Mapping[int, str]) -> HostCandidate:
+def _candidate(
+    host: Host, machine: str, leased: Mapping[int, str], freed: Mapping[int, str]
+) -> HostCandidate:
     facts = _facts(host)
     observed_repository = facts.repository if facts else ""
     return HostCandidate(
@@ -69,6 +73,7 @@ def _candidate(host: Host, machine: str, leased: Mapping[int, str]) -> HostCandi
         image_repository=host.image_repository or observed_repository,
         facts=facts,
         leased=leased,
+        freed=freed,
         machine=machine,
         address=host.advertise_address or (facts.address if facts else ""),
         zone=host.zone,

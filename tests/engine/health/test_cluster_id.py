@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
@@ -10,6 +11,7 @@ from clusters.engine import sweep
 from clusters.engine.health import full_check
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Operation
+from clusters.queries.clusters.client_access import client_access
 from tests.engine.conftest import ACTOR
 
 OTHER_CLUSTER_ID = 0xABC
@@ -69,6 +71,30 @@ def test_foreign_etcd_at_a_member_port_is_reported(cluster, override_probe):
     assert (page.members[0].id, page.members[0].id_is_predicted) == (own_id, False)
     assert page.endpoints == tuple(f"127.0.0.1:{m.client_port}" for m in others)
     assert str(first.client_port) not in page.etcdctl
+
+
+def test_a_stopped_members_port_is_not_given_to_clients(cluster, world, override_probe):
+    Cluster.objects.update(hands_off=True)
+    first, *others = (
+        f"http://127.0.0.1:{m.client_port}" for m in cluster.members.all()
+    )
+    cluster.members.filter(name="etcd1").update(stopped_at=timezone.now())
+    assert client_access("a").endpoints == tuple(others)
+
+    world.crash("a-etcd1", 0)
+    override_probe(
+        lambda port, report: (
+            replace(report, reachable=True, cluster_id=7, member_id=8)
+            if first.endswith(f":{port}")
+            else report
+        )
+    )
+    page = observe_page(Cluster.objects.get())
+    assert page.client_urls == page.client_locations.machine.urls == tuple(others)
+
+    cluster.members.update(stopped_at=timezone.now())
+    access = client_access("a")
+    assert (access.endpoints, "is stopped" in access.refusal) == ((), True)
 
 
 def test_foreign_process_at_an_exited_members_port_is_reported(

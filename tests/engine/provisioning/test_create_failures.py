@@ -64,6 +64,15 @@ def test_automatic_ports_avoid_foreign_processes(create, finish, world):
     assert leases == {23831, 23832, 23833, 23841, 23842, 23843}
 
 
+@pytest.mark.parametrize(("name", "port"), [("a", 23791), ("b", 23811)])
+def test_only_its_namesake_gets_a_deleted_clusters_ports(create, finish, name, port):
+    finish(create())
+    finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+
+    assert finish(create(name=name)).state == "succeeded"
+    assert min(PortLease.objects.values_list("port", flat=True)) == port
+
+
 def test_explicit_client_ports_stay_when_peer_ports_move(create, finish, world):
     world.take_port(23802)
     operation = create(client_ports=(24001, 24002, 24003))
