@@ -4,6 +4,7 @@ import errno
 import socket
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
+from ipaddress import IPv4Network
 
 import psutil
 
@@ -20,6 +21,8 @@ def taken_ports(
 
     For 0.0.0.0, whatever listens only on the address `besides` does not count.
     """
+    if _is_subnet_address(address):
+        raise _address_error(address)
     is_partial = address == ANY_ADDRESS and bool(besides)
     addresses = _list_addresses() - {besides} if is_partial else {address}
     taken = [
@@ -30,6 +33,31 @@ def taken_ports(
     if not taken:
         return {}
     return dict.fromkeys(taken, "") | _find_owners(frozenset(taken), besides)
+
+
+def _is_subnet_address(address: str) -> bool:
+    """Return whether it is the network or broadcast address of an interface.
+
+    Such an address can be bound, but accepts no connection.
+    """
+    interfaces = (one for found in psutil.net_if_addrs().values() for one in found)
+    own = [one for one in interfaces if one.family == socket.AF_INET]
+    if any(one.address == address for one in own):
+        return False
+    for one in own:
+        subnet = IPv4Network(f"{one.address}/{one.netmask or 32}", strict=False)
+        ends = str(subnet.network_address), str(subnet.broadcast_address)
+        if address != ANY_ADDRESS and address in {*ends, one.broadcast}:
+            return True
+    return False
+
+
+def _address_error(address: str) -> BackendError:
+    return BackendError(
+        say("{address} is not an address of this machine.", address=address),
+        code="address_not_here",
+        advice=say("Choose 127.0.0.1 or another address of this machine."),
+    )
 
 
 def _list_addresses() -> set[str]:
@@ -59,11 +87,7 @@ def _can_bind(address: str, port: int) -> bool:
         except OSError as error:
             if error.errno in {errno.EADDRINUSE, errno.EACCES}:
                 return False
-            raise BackendError(
-                say("{address} is not an address of this machine.", address=address),
-                code="address_not_here",
-                advice=say("Choose 127.0.0.1 or another address of this machine."),
-            ) from error
+            raise _address_error(address) from error
     return True
 
 

@@ -62,6 +62,7 @@ _BY_COMMAND = {
     "snapshot list": _SNAPSHOTS,
     "snapshot set-schedule": CommandPage("snapshot_schedule", say("Change schedule…")),
     "snapshot upload": CommandPage("snapshot_upload", say("Upload a snapshot")),
+    "tls finish": _SECURITY,
 }
 # By the command's module, which is also the kind of a remedy.
 _BY_MODULE: Mapping[str, CommandPage] = {

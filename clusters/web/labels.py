@@ -233,6 +233,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "loopback_unreachable": _("I must forward the ports myself"),
     "no_tls": _("traffic between machines is not encrypted"),
     "ca_without_key_usage": _("clients that verify strictly cannot connect"),
+    "address_of_other_host": _("the address may belong to another machine"),
     "cuts_off_clients": _("clients on other machines are cut off"),
     "closes_http": _("clients without TLS are refused"),
     "drops_certificates": _("these certificates stop working"),

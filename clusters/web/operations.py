@@ -8,9 +8,12 @@ from django.shortcuts import redirect, render
 from django.views.decorators.http import require_POST, require_safe
 
 from clusters import actions, queries
+from clusters.core.clients.locations import ClientLocation, widest_location
+from clusters.core.tls_state import TlsMode
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries.audit.entries import operation_entries
 from clusters.queries.backups.drill_reports import operation_drill
+from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.operations.progress import EventLine
 from clusters.web.migration_links import migration_url
@@ -63,6 +66,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
         "timeline": build_timeline(progress),
         "ways_out": remedy_links(progress),
         "migration_url": migration_url(request, progress),
+        "open_step": _find_open_step(progress),
         **_connect_context(progress),
     }
     if is_partial_request(request):
@@ -156,3 +160,16 @@ def _read_log(operation_id: UUID, after: int = 0) -> list[EventLine]:
         lines += batch
         after = batch[-1].number
     return lines
+
+
+def _find_open_step(progress: queries.OperationProgress) -> str:
+    """Return what is left on the way to a cluster that is open and requires TLS."""
+    kinds = OperationKind.ENABLE_TLS, OperationKind.FINISH_TLS, OperationKind.BIND
+    has_succeeded = progress.state == OperationState.SUCCEEDED
+    if not (progress.kind in kinds and has_succeeded and progress.cluster_exists):
+        return ""
+    spec = find_cluster(progress.cluster).to_spec()
+    if spec.tls.mode == TlsMode.MIXED:
+        return "finish_tls"
+    is_closed = widest_location(spec) != ClientLocation.REMOTE
+    return "bind" if is_closed and progress.kind == OperationKind.FINISH_TLS else ""

@@ -26,14 +26,12 @@ def test_a_cluster_is_opened_at_the_address_of_its_machine(tab, shop):
         page.get_by_label("Bind address", exact=True),
         page.locator("#bind-change"),
     )
-    expect(field).to_have_value("10.0.0.1")
-    expect(plan).to_contain_text("Peer ports that open 10.0.0.1:")
     expect(page.get_by_role("link", name="Enable TLS first…")).to_be_visible()
-
-    page.locator("label.choice", has_text="all interfaces").click()
     expect(plan).to_contain_text("Client ports that open 0.0.0.0:")
     expect(field).to_be_hidden()
     page.locator("[name=who][value=remote]").check()
+    expect(field).to_have_value("10.0.0.1")
+    expect(plan).to_contain_text("Peer ports that open 10.0.0.1:")
     field.fill("m1")
     expect(page.get_by_role("alert")).to_contain_text("Use an IP address")
     field.fill("10.0.0.9")

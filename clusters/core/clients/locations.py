@@ -8,16 +8,13 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 
-from clusters.core.clients.advertising import (
-    find_network_address,
-    get_container_name,
-    get_machine_address,
-)
+from clusters.core.clients.advertising import find_network_address, get_container_name
 from clusters.core.etcd.access import Endpoint
 from clusters.core.network.urls import is_loopback
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ANY_ADDRESS, CLIENT_PORT, ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text, say
+from clusters.core.tls_state import TlsMode
 
 # Docker's name for the network of the machine itself.
 HOST_NETWORK = "host"
@@ -110,16 +107,7 @@ def describe_access(spec: ClusterSpec, machines: Mapping[str, HostCandidate]) ->
     remote = access[ClientLocation.REMOTE]
     if remote.endpoints:
         addresses = ", ".join(dict.fromkeys(one.host for one in remote.endpoints))
-        if spec.has_certificates:
-            return say(
-                "Clients with a certificate can connect from every machine that "
-                "reaches {addresses}.",
-                addresses=addresses,
-            )
-        return say(
-            "Every machine that reaches {addresses} can connect to the members.",
-            addresses=addresses,
-        )
+        return _describe_open(spec, addresses)
     if widest_location(spec) == ClientLocation.REMOTE:
         return say("{first} {then}", first=remote.reason, then=remote.cure)
     machine = describe_machine(spec, machines)
@@ -131,6 +119,28 @@ def describe_access(spec: ClusterSpec, machines: Mapping[str, HostCandidate]) ->
             network=spec.network_name,
         )
     return say("Only programs on {machine} can connect.", machine=machine)
+
+
+def _describe_open(spec: ClusterSpec, addresses: str) -> Text:
+    modes = {spec.tls_of(member).mode for member in spec.members}
+    if modes == {TlsMode.ON}:
+        return say(
+            "Clients with a certificate can connect from every machine that "
+            "reaches {addresses}.",
+            addresses=addresses,
+        )
+    if spec.tls.mode == TlsMode.MIXED:
+        return say(
+            "Every machine that reaches {addresses} can connect without a "
+            "certificate, because plain HTTP is still accepted. Finish enabling "
+            "TLS ({command}).",
+            addresses=addresses,
+            command=f"etcdpanel tls finish {spec.name}",
+        )
+    return say(
+        "Every machine that reaches {addresses} can connect to the members.",
+        addresses=addresses,
+    )
 
 
 def describe_machine(
@@ -179,8 +189,7 @@ def _from_another_machine(
         address=spec.bind_address,
         machine=describe_machine(spec, machines),
     )
-    own = get_machine_address(voters[0].host, machines)
-    address = own if own and _is_one_machine(spec, machines) else ANY_ADDRESS
+    address = ANY_ADDRESS  # any other one would close the current endpoints
     cure = say(
         "Change the bind address to {address} ({command}).",
         address=address,

@@ -44,7 +44,7 @@ def _address_problems(
     is_specific = address != ANY_ADDRESS and not is_loopback(address)
     if address == spec.bind_address:
         return
-    if IPv4Address(address).is_multicast or IPv4Address(address).is_reserved:
+    if IPv4Address(address).is_reserved:
         text = say("Use an IP address of the host, such as 127.0.0.1.")
         yield field_problem(FIELD, "address_invalid", text)
     elif target.is_published and address != LOOPBACK and not is_on_all:
@@ -142,15 +142,31 @@ def bind_address_warnings(
             "Clients on other machines are cut off, and so are containers that use the "
             "machine's address."
         )
-        # Published members ignore the stored address, which a client may just repeat.
-        is_repeated = target.bind_address == spec.bind_address and spec.is_published
-        yield Problem(
-            field=FIELD,
-            code=CUTS_OFF_CLIENTS,
-            text=text,
-            can_accept=True,
-            is_advisory=not is_repeated,
+        yield Problem(field=FIELD, code=CUTS_OFF_CLIENTS, text=text, can_accept=True)
+
+
+def other_machine_warnings(
+    spec: ClusterSpec, address: str, hosts: Mapping[str, HostCandidate]
+) -> Iterator[Problem]:
+    """Only warn: machines in separate networks can have the same address."""
+    if address in {spec.bind_address, ANY_ADDRESS} or is_loopback(address):
+        return
+    own = {hosts[name].machine for name in spec.hosts}
+    owners = [
+        host
+        for host in hosts.values()
+        if address in {host.address, host.machine, host.facts and host.facts.address}
+    ]
+    if owners and not any(host.machine in own for host in owners):
+        text = say(
+            "{address} is the address of {other}, but the members run on {host}. Use "
+            "an address of their machine, or 0.0.0.0.",
+            address=address,
+            other=", ".join(host.name for host in owners),
+            host=", ".join(spec.hosts),
         )
+        code = "address_of_other_host"
+        yield Problem(field=FIELD, code=code, text=text, can_accept=True)
 
 
 def _exposure_warning(

@@ -36,6 +36,9 @@ from clusters.core.text import Text, say
 
 _OBJECT = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,127}")
 
+# Those of every machine. They can be bound, but accept no connection.
+_BROADCAST_ADDRESSES = frozenset({"127.255.255.255", "255.255.255.255"})
+
 
 def placement_problems(
     request: ClusterRequest, candidates: Mapping[str, HostCandidate]
@@ -156,7 +159,7 @@ def _network_problems(
 
 
 def invalid_address_problems(bind_address: str) -> Iterator[Problem]:
-    """Yield a problem if the bind address is not an IPv4 address."""
+    """Yield a problem unless the bind address is an IPv4 address that hosts have."""
     try:
         address = ipaddress.ip_address(bind_address)
     except ValueError:
@@ -165,6 +168,9 @@ def invalid_address_problems(bind_address: str) -> Iterator[Problem]:
         return
     if address.version != 4:  # noqa: PLR2004 (IPv4)
         text = say("Use an IPv4 address.")
+        yield field_problem("bind_address", "address_invalid", text)
+    elif address.is_multicast or str(address) in _BROADCAST_ADDRESSES:
+        text = say("Use an IP address of the host, such as 127.0.0.1.")
         yield field_problem("bind_address", "address_invalid", text)
 
 

@@ -23,6 +23,7 @@ from clusters.core.members.bind_notes import (
 from clusters.core.members.bind_validation import (
     bind_address_errors,
     bind_address_warnings,
+    other_machine_warnings,
 )
 from clusters.core.members.client_impact import ClientImpact
 from clusters.core.members.validation import get_rollout_order, member_host_problems
@@ -100,6 +101,7 @@ def validate_bind_address(context: ChangeContext) -> Iterator[Problem]:
         )
         yield Problem(field="members", code="other_member_down", text=text)
     yield from credential_problems(context)
+    yield from other_machine_warnings(spec, address, context.candidates)
     yield from bind_address_warnings(
         spec, target, has_authentication=context.has_authentication
     )

@@ -40,7 +40,7 @@ class BindForm:
 
     @classmethod
     def read(cls, name: str, request: HttpRequest) -> Self:
-        """Read the form. A new one proposes to open a cluster that is on loopback."""
+        """Read the form. For loopback, a new one proposes 0.0.0.0, which keeps it."""
         cluster = find_cluster(name)
         spec, machines = cluster.to_spec(), load_machines(cluster)
         stay_published = with_bind_address(spec, LOOPBACK, machines).is_published
@@ -49,7 +49,7 @@ class BindForm:
         if stay_published and current != ANY_ADDRESS:
             current = LOOPBACK
         is_open = widest_location(spec) == ClientLocation.REMOTE
-        proposed = current if is_open else own or ANY_ADDRESS
+        proposed = current if is_open else ANY_ADDRESS
         data = request.GET
         if request.method == "POST":  # which must name the address itself
             data, proposed = request.POST, ""

@@ -85,7 +85,7 @@ def test_a_location_without_endpoints_has_a_reason_and_a_cure():
     hosts = host_candidates(UNITS)
     remote = access_by_location(spec(UNITS), hosts)[ClientLocation.REMOTE]
     assert str(remote.reason) == "The members listen only on 127.0.0.1 of m1."
-    assert "etcdpanel cluster set a --bind-address 10.0.0.1" in str(remote.cure)
+    assert "etcdpanel cluster set a --bind-address 0.0.0.0" in str(remote.cure)
 
     unknown = replace(UNITS, address="")
     definition = spec(unknown, bind_address=ALL, tls=True)

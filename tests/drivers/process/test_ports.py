@@ -55,3 +55,10 @@ def test_nonlocal_address_is_reported():
     assert refusal.value.code == "address_not_here"
     assert "192.0.2.1" in str(refusal.value.text)
     assert refusal.value.advice
+
+
+@pytest.mark.parametrize("address", ["127.255.255.255", "127.0.0.0"])
+def test_the_ends_of_a_subnet_are_not_addresses_of_the_machine(address):
+    with pytest.raises(BackendError) as refusal:
+        taken_ports(address, [23791])
+    assert refusal.value.code == "address_not_here"

@@ -25,6 +25,7 @@ from tests.engine.machines import add_machines, create_on_machines
 from tests.engine.move_helpers import add_targets, request_move, run_to_pause
 
 OWN, OPEN = "10.0.0.100", "published_beyond_loopback"
+CUTS_OFF = "cuts_off_clients"
 
 
 @pytest.fixture
@@ -34,7 +35,7 @@ def cluster(form, world):
     return formed
 
 
-def request(address, accept=(OPEN,), confirm=""):
+def request(address, accept=(OPEN, CUTS_OFF), confirm=""):
     wanted = ChangeRequest(kind="bind", bind_address=address)
     return actions.change_members(ACTOR, "a", wanted, accept=accept, confirm=confirm)
 
@@ -79,7 +80,8 @@ def test_a_cluster_is_opened_and_narrowed_again(cluster, world, finish):
     assert queries.cluster_page("a").accepted == (OPEN,)
     assert list_members(world) == before
 
-    assert finish(request("LocalHost", accept=())).state == "succeeded"
+    assert get_rejection_codes("bind", bind_address="127.0.0.1") == [CUTS_OFF]
+    assert finish(request("LocalHost", accept=[CUTS_OFF])).state == "succeeded"
 
     assert_settled("127.0.0.1")
     assert queries.cluster_page("a").accepted == ()
@@ -104,9 +106,7 @@ def test_the_preview_names_ports_endpoints_and_lost_clients(cluster, finish):
 
     assert "Clients on other machines can no longer connect." in plan.client_notes
     assert plan.endpoints.lost == tuple(u.replace("127.0.0.1", OWN) for u in loopback)
-    assert [(p.code, p.is_advisory) for p in plan.problems] == [
-        ("cuts_off_clients", True)
-    ]
+    assert [(p.code, p.is_advisory) for p in plan.problems] == [(CUTS_OFF, False)]
     assert not plan.bind_change.opened_ports
     assert not preview(OWN).problems, "nothing opens"
 
@@ -251,7 +251,11 @@ def test_a_missing_address_or_a_busy_port_stops_no_member(cluster, world, finish
 
 
 @pytest.mark.parametrize(
-    "address", ["", "::1", "m1", "10.0.0.100:2379", "224.0.0.1", "255.255.255.255"]
+    "address",
+    [
+        *("", "::1", "m1", "10.0.0.100:2379"),
+        *("224.0.0.1", "255.255.255.255", "127.255.255.255"),
+    ],
 )
 def test_anything_but_an_ipv4_address_is_refused(cluster, address):
     assert get_rejection_codes("bind", bind_address=address) == ["address_invalid"]
@@ -374,3 +378,46 @@ def test_members_stay_within_reach_of_a_panel_that_cannot_tunnel(form, finish, w
     rebinds = preview("0.0.0.0").request["rebinds"]
 
     assert {fields["published_address"] for fields in rebinds.values()} == {OWN}
+
+
+def test_the_preview_knows_the_address_of_another_machine(cluster, world):
+    add_machines(world, ("",))
+
+    warnings = {one.code: str(one.text) for one in preview("10.0.0.1").problems}
+
+    assert "is the address of m1" in warnings["address_of_other_host"]
+    assert [one.code for one in preview(OWN).problems] == [OPEN]
+
+
+def test_half_enabled_tls_is_not_said_to_require_a_certificate(cluster, change, finish):
+    assert change("enable_tls").state == "succeeded"
+    plan = preview(OWN)
+
+    done = finish(request(OWN))
+
+    for text in (plan.bind_change.reachability, done.explanation):
+        assert "without a certificate, because plain HTTP is still accepted" in text
+
+
+def test_the_result_pages_lead_through_both_stages_of_tls(
+    cluster, finish, admin_client
+):
+    def read_result(kind, **fields):
+        wanted = ChangeRequest(kind=kind, **fields)
+        accept = [OPEN, CUTS_OFF, "closes_http"]
+        done = finish(actions.change_members(ACTOR, "a", wanted, accept=accept))
+        assert done.state == "succeeded"
+        sweep.check_clusters()
+        pk = Operation.objects.filter(kind=kind).latest("created_at").pk
+        return admin_client.get(f"/operations/{pk}/").content.decode()
+
+    for html in (
+        read_result("enable_tls"),
+        read_result("bind", bind_address="127.0.0.2"),
+    ):
+        assert "anyone can still connect over http" in html
+        assert "/clusters/a/enable-tls/?finish=on" in html
+    html = read_result("finish_tls")
+    assert "anyone can still connect" not in html
+    assert 'href="/clusters/a/bind-address/"' in html
+    assert "Clients with a certificate" in preview(OWN).bind_change.reachability

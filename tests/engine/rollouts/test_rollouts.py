@@ -543,3 +543,7 @@ def test_a_file_changes_the_bind_address_only_if_it_differs(fleet, run):
     assert run(plan).state == "succeeded"
     assert Cluster.objects.get().bind_address == "0.0.0.0"
     assert requests.apply_file(ACTOR, content).rollout is None
+    narrowed = file_of({"name": "a", "bind_address": "127.0.0.1"})
+    with pytest.raises(SpecError, match="cut off"):
+        requests.apply_file(ACTOR, narrowed)
+    assert requests.apply_file(ACTOR, narrowed, ["cuts_off_clients"]).rollout

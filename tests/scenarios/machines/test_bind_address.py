@@ -6,7 +6,10 @@ from tests import tls_clients
 from tests.scenarios.panels import is_healthy
 from tests.up.panels import until
 
-ACCEPT = ["published_beyond_loopback", "breaks_quorum"]
+ACCEPT = [
+    *("published_beyond_loopback", "breaks_quorum"),
+    *("cuts_off_clients", "address_of_other_host"),
+]
 
 
 def request(site, name, address):

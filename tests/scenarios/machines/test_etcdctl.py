@@ -61,7 +61,7 @@ def test_a_command_reaches_the_named_cluster_or_none(site, tmp_path):
         for refused in (run("del", "/app/", "--prefix", on=m) for m in (None, other)):
             assert (refused.returncode, refused.stdout) == (2, "")
             assert f"only on {machine.name}" in refused.stderr
-            assert f"--bind-address {machine.address}" in refused.stderr
+            assert "--bind-address 0.0.0.0" in refused.stderr
         assert run("get", "/app/owner", on=machine).stdout.split()[1] == "named"
 
         site.delete_cluster(name)

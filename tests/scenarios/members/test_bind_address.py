@@ -3,7 +3,9 @@
 import json
 import socket
 from contextlib import contextmanager
+from ipaddress import IPv4Network
 
+import psutil
 import pytest
 
 from clusters.core.discovery_config import AddressRecord
@@ -16,7 +18,7 @@ from tests.scenarios.panels import find_member_processes, is_healthy
 from tests.up.panels import until
 
 HOSTS = ("local", "docker")
-ACCEPT = ["published_beyond_loopback", "breaks_quorum"]
+ACCEPT = ["published_beyond_loopback", "breaks_quorum", "cuts_off_clients"]
 
 
 def create(discovery_panel, name, host, mode="static", line="3.6", **wanted):
@@ -217,3 +219,22 @@ def test_processes_with_dns_records_change_by_way_of_all_interfaces(
 
     assert len(list_members(address, body["client_ports"][0])) == 3
     assert_settled(driven, name, address)
+
+
+@pytest.mark.parametrize("host", HOSTS)
+def test_the_ends_of_a_subnet_stop_and_create_no_member(discovery_panel, name, host):
+    driven, own = discovery_panel.driven, gateway()
+    interfaces = (one for found in psutil.net_if_addrs().values() for one in found)
+    mask = next(one.netmask for one in interfaces if one.address == own)
+    subnet = IPv4Network(f"{own}/{mask}", strict=False)
+    create(discovery_panel, name, host, size=1)
+
+    for number, address in enumerate(map(str, (subnet[0], subnet[-1]))):
+        changed = driven.ended(request(driven, name, address))
+        body = discovery_panel.body("static", host, f"{name}{number}", size=1)
+        body |= {"bind_address": address, "accept": ACCEPT}
+        status, answer = driven.ask("POST", "/clusters/", body)
+        assert status == 202, answer
+
+        for done in (changed, driven.ended(answer["operation"])):
+            assert (done["state"], done["code"]) == ("rejected", "address_not_here")

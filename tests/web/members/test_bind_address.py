@@ -32,13 +32,15 @@ def run_set(*words):
 @pytest.mark.parametrize(
     ("query", "who", "address"),
     [
-        ("", "remote", "10.0.0.1"),
+        ("", "all", "10.0.0.1"),
         ("?bind_address=10.0.0.7", "remote", "10.0.0.7"),
         ("?bind_address=0.0.0.0", "all", "10.0.0.1"),
         ("?bind_address=localhost", "machine", "10.0.0.1"),
     ],
 )
-def test_the_page_proposes_the_machines_address(admin_client, query, who, address):
+def test_the_page_proposes_to_keep_the_current_endpoints(
+    admin_client, query, who, address
+):
     html = admin_client.get(PAGE + query).content.decode()
 
     assert f'value="{who}" checked' in html
@@ -105,3 +107,20 @@ def test_the_command_mixes_no_other_change_with_these_flags(other):
 
     assert not Cluster.objects.get().hands_off
     assert not Operation.objects.exists()
+
+
+def test_rest_and_the_command_cut_clients_off_only_with_consent(admin_client):
+    Cluster.objects.update(bind_address="10.0.0.1")
+    Member.objects.update(advertised_host="10.0.0.1")
+    body = {"bind_address": "127.0.0.1"}
+
+    refused = admin_client.patch(API, body, content_type="application/json")
+    with pytest.raises(SystemExit):
+        run_set("--bind-address", "127.0.0.1")
+
+    assert refused.status_code == 400
+    assert "cuts_off_clients" in refused.content.decode()
+    assert not Operation.objects.exists()
+    body["accept"] = ["cuts_off_clients"]
+    admin_client.patch(API, body, content_type="application/json")
+    assert get_requested() == "127.0.0.1"
