@@ -1,10 +1,14 @@
-"""Add an application: its etcd role and user, and its password or certificate."""
+"""Add an application with its credentials, and find its examples later."""
 
 import secrets
 
 from django.views.decorators.debug import sensitive_variables
 
-from clusters.actions.authentication import change_auth, refuse_discovery_store
+from clusters.actions.authentication import (
+    change_auth,
+    read_latest_auth,
+    refuse_discovery_store,
+)
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
@@ -18,8 +22,16 @@ from clusters.core.auth.applications import (
 )
 from clusters.core.auth.change import AuthChange, ChangeKind
 from clusters.core.errors import SpecError
+from clusters.models.external_rules import require_managed
 from clusters.queries.advisory import report_advisory
-from clusters.queries.applications import AddedApplication, issues_certificates
+from clusters.queries.applications import (
+    AddedApplication,
+    find_application_example,
+    issues_certificates,
+)
+from clusters.queries.clusters.connection_examples import Example, find_example
+from clusters.queries.clusters.detail import ClusterPage
+from clusters.queries.tls.client_certificates import trusted_generations
 
 # As hexadecimal digits, which no shell, URL or configuration file needs quoted.
 _PASSWORD_BYTES = 16
@@ -44,7 +56,9 @@ def add_application(
     if problems := tuple(validate_application(request, has_tls=has_tls)):
         raise SpecError(problems)
     refuse_discovery_store(cluster)
-    if has_tls:
+    if trusted_generations(
+        cluster
+    ):  # on any member, so the examples need a certificate
         require_issuer(cluster)  # before anything changes in etcd
     application = resolve_application(request, has_tls=has_tls)
     has_password = application.login == Login.PASSWORD
@@ -71,3 +85,18 @@ def add_application(
         password=password,
         certificate=certificate,
     )
+
+
+def read_client_example(
+    actor: Actor,
+    cluster: ClusterPage,
+    language: str,
+    location: str,
+    application: str = "",
+) -> Example:
+    """Return one of Connect's examples, or of the application with this name."""
+    require_managed(cluster.name)
+    if not application:
+        return find_example(cluster, language, location)
+    state = read_latest_auth(actor, cluster.name)
+    return find_application_example(cluster, language, location, application, state)

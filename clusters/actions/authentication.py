@@ -21,7 +21,13 @@ from clusters.core.auth.clients import gateway_warning
 from clusters.core.auth.permissions import Permission
 from clusters.core.auth.state import AuthState
 from clusters.core.error_json import error_from_json
-from clusters.core.errors import BackendError, ConflictError, PanelError, SpecError
+from clusters.core.errors import (
+    BackendError,
+    ConflictError,
+    LimitError,
+    PanelError,
+    SpecError,
+)
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import say
 from clusters.core.tls_state import TlsState
@@ -31,6 +37,7 @@ from clusters.models.credential_test import CredentialTestState
 from clusters.models.credentials import encrypt_login
 from clusters.models.external_rules import require_managed
 from clusters.queries.advisory import report_advisory
+from clusters.queries.authentication import last_known_auth
 
 # Long enough for the sweep to find a request whose task message was lost.
 MAX_WAIT_SECONDS = 15.0
@@ -46,6 +53,27 @@ def read_auth(actor: Actor, name: str, *, briefly: bool = False) -> AuthState:
     return _request_from_worker(
         actor, find_cluster(name), AuthChange(kind=ChangeKind.READ), seconds
     )
+
+
+def read_latest_auth(actor: Actor, name: str) -> AuthState:
+    """Return what etcd reports now, or else what it last reported.
+
+    Raises as `read_auth` if the panel has never read it, or not since a restore.
+    """
+    known = last_known_auth(name)
+    try:
+        return read_auth(actor, name, briefly=known is not None)
+    except (ConflictError, LimitError):
+        if known is None:
+            raise
+        return known[0]
+
+
+def read_unknown_auth(actor: Actor, name: str) -> None:
+    """Read the users if the panel does not know them, unless that takes long."""
+    if last_known_auth(name) is None:
+        with suppress(ConflictError, LimitError):
+            read_auth(actor, name, briefly=True)
 
 
 def refresh_users(actor: Actor, name: str, snapshot: Snapshot | None) -> None:

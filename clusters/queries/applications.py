@@ -1,20 +1,25 @@
 """An application's credentials, and the examples that use them."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from clusters.core.auth.applications import Application, Login, find_application
 from clusters.core.auth.state import AuthState
 from clusters.core.errors import field_error
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import issuing_generation
-from clusters.models.external_rules import require_managed
-from clusters.queries.authentication import is_auth_enabled, last_known_auth
+from clusters.queries.authentication import is_auth_enabled
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.connection_examples import Example, find_example
 from clusters.queries.clusters.credential_examples import application_examples
 from clusters.queries.clusters.detail import ClusterPage, cluster_page
 from clusters.queries.texts import translate
-from clusters.queries.tls.client_certificates import IssuedCertificate, certificate_list
+from clusters.queries.tls.client_certificates import (
+    CertificateRow,
+    CertificateStatus,
+    IssuedCertificate,
+    certificate_list,
+    trusted_generations,
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -42,6 +47,15 @@ class ApplicationView:
     examples: tuple[Example, ...]
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MissingCertificate:
+    """Why an application's examples cannot work yet, and what to do."""
+
+    reason: str
+    cure: str
+    can_issue: bool
+
+
 def application_view(cluster_name: str, added: AddedApplication) -> ApplicationView:
     application, is_enforced = added.application, added.is_enforced
     page = cluster_page(cluster_name)
@@ -59,37 +73,72 @@ def application_view(cluster_name: str, added: AddedApplication) -> ApplicationV
     )
 
 
-def find_client_example(
-    cluster: ClusterPage, language: str, location: str, application: str = ""
+def find_application_example(
+    cluster: ClusterPage, language: str, location: str, name: str, state: AuthState
 ) -> Example:
-    """Return one of Connect's examples, or of the application with this name."""
-    require_managed(cluster.name)
-    if not application:
-        return find_example(cluster, language, location)
-    state, _seen_at = last_known_auth(cluster.name) or (AuthState(), None)
-    if not (found := existing_application(cluster.name, application.strip(), state)):
+    """Return an example of the application with this name, or raise SpecError."""
+    if not (found := existing_application(cluster.name, name.strip(), state)):
         text = say(
             "The panel knows no application named {name}: a user with only a role of "
             "its name, which has one prefix.",
-            name=application,
+            name=name,
         )
         raise field_error("application", "no_such_application", text)
-    is_enforced = is_auth_enabled(cluster.name)
-    among = application_examples(cluster, found, is_enforced=is_enforced)
+    among = application_examples(
+        cluster, found, is_enforced=is_auth_enabled(cluster.name)
+    )
     first = next((example.key for example in among.languages), "")
-    return find_example(cluster, language or first, location, among)
+    example = find_example(cluster, language or first, location, among)
+    if missing := find_missing_certificate(cluster.name, found):
+        return replace(example, help=f"{missing.reason} {missing.cure} {example.help}")
+    return example
 
 
 def existing_application(
     cluster_name: str, user: str, state: AuthState
 ) -> Application | None:
-    """Return the application that a user is; it logs in as its newest certificate."""
+    """Return the application that a user is.
+
+    It logs in as its newest valid certificate, or else as the last one that it had.
+    """
     login = Login.PASSWORD
-    if issues_certificates(cluster_name):
-        own = (row for row in certificate_list(cluster_name) if row.name == user)
-        for_gateway = next((row.for_gateway for row in own), False)
-        login = Login.PASSWORD if for_gateway else Login.CERTIFICATE
+    if trusted_generations(find_cluster(cluster_name)):
+        own = _certificates_of(cluster_name, user)
+        login = Login.PASSWORD if own and own[0].for_gateway else Login.CERTIFICATE
     return find_application(user, state, login)
+
+
+def find_missing_certificate(
+    cluster_name: str, application: Application
+) -> MissingCertificate | None:
+    """Return why the application cannot connect, if it lacks a valid certificate."""
+    if not trusted_generations(find_cluster(cluster_name)):
+        return None
+    own = _certificates_of(cluster_name, application.name)
+    if own and own[0].status == CertificateStatus.VALID:
+        return None
+    reason = say("The cluster now uses TLS, so this application needs a certificate.")
+    if own:
+        reason = say(
+            "This application needs a new certificate: its certificates are revoked, "
+            "expired or no longer trusted."
+        )
+    can_issue = issues_certificates(cluster_name)
+    command = f"etcdpanel certificate issue {cluster_name} {application.name}"
+    if application.login == Login.PASSWORD:
+        command += " --for-gateway"
+    cure = say("Issue one ({issue}).", issue=command)
+    if not can_issue:
+        cure = say("First finish enabling TLS, which only some members have.")
+    return MissingCertificate(
+        reason=translate(reason), cure=translate(cure), can_issue=can_issue
+    )
+
+
+def _certificates_of(cluster_name: str, user: str) -> list[CertificateRow]:
+    """Return the user's certificates: the valid ones first, and then by age."""
+    own = (row for row in certificate_list(cluster_name) if row.name == user)
+    return sorted(own, key=lambda row: row.status != CertificateStatus.VALID)
 
 
 def issues_certificates(cluster_name: str) -> bool:

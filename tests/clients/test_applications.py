@@ -128,7 +128,9 @@ def test_the_examples_work_before_and_after_authentication_is_enabled(
     again = add(driven, tmp_path, cluster, "early", flag, "--accept=application_exists")
     again.assert_writes(languages[:1])
     if login == "password":
-        assert early.run("curl").endswith("failed\n")  # its password was replaced
+        refused = early.run("curl")  # its password was replaced
+        assert "invalid user ID or password" in refused
+        assert refused.endswith("failed\n")
 
 
 def test_patroni_runs_with_its_example_under_the_prefix(driven, tmp_path, monkeypatch):

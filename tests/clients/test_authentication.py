@@ -115,4 +115,5 @@ def test_patroni_keeps_its_leader(driven, tmp_path, tls, line):
         old = run(driven, examples(named)["curl"], named.folder)
         assert "CommonName of client" in old
         first_example = read_blocks(driven, f"{PAGE}connect/")["example-machine-panel"]
-        assert run(driven, first_example, tmp_path).endswith("hello\nworld\n")
+        for _attempt in range(2):
+            assert run(driven, first_example, tmp_path).endswith("hello\nworld\n")

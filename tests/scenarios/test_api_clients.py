@@ -90,11 +90,14 @@ def test_the_lines_of_the_api_page_create_wait_and_print_the_endpoints(rest):
 
     assert (done.returncode, done.stderr) == (0, "")
     end, _, locations = done.stdout.partition("\n")
-    assert end == 'data: {"state":"succeeded"}'
+    assert end == "succeeded"
     endpoints = json.loads(locations)["machine"]["urls"]
     assert len(etcdctl("3.6", ",".join(endpoints))) == len(endpoints) == 3
-    # A refusal is shown, instead of an empty variable.
-    assert "name_taken" in run("sh", "-c", lines, env=environment).stderr
+    # They stop at a refusal, and show only that.
+    for token, status in ((rest.token, "name_taken"), ("wrong", "401")):
+        refused = run("sh", "-c", lines, env=os.environ | {"TOKEN": token})
+        assert (refused.returncode, refused.stdout) == (5, "")
+        assert status in json.dumps(json.loads(refused.stderr))
 
 
 def test_a_generated_client_has_every_route_and_creates_a_cluster(

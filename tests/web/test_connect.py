@@ -68,7 +68,9 @@ def test_a_container_is_told_how_to_join(visitor, docker):
 
 def test_a_container_gets_the_certificate_files(visitor, docker):
     builders.cluster_row("demo", tls=INITIAL_TLS.as_json())
-    command = visitor.get(PATH).root.id("docker-run").text
+    root = visitor.get(PATH).root
+    assert 'volumes: - ".:/client" working_dir: "/client"' in root.id("joining").text
+    command = root.id("docker-run").text
     assert command.endswith('--volume "$PWD":/client \\ --workdir /client IMAGE')
 
 
@@ -76,6 +78,7 @@ def test_a_login_gets_its_variables_and_a_hint_about_the_key(visitor, docker):
     observe(builders.cluster_row("demo"), wants_login=True)
     root = visitor.get(PATH).root
     assert "--env ETCD_USER --env ETCD_PASSWORD" in root.id("docker-run").text
+    assert 'environment: - "ETCD_USER" - "ETCD_PASSWORD"' in root.id("joining").text
     assert "replace hello with a key that" in root.id("connect-content").text
 
 
@@ -155,6 +158,21 @@ def test_the_shortcuts_need_no_etcdctl(visitor, docker):
         "docker exec -it demo-etcd2 etcdctl --user=root put hello world && "
         "docker exec -it demo-etcd2 etcdctl --user=root get hello"
     )
+
+
+def test_the_container_tab_leads_with_the_applications_example(visitor, docker):
+    builders.cluster_row("demo")
+    first, second, *_ = visitor.get(PATH).root.id("examples-container").all("pre")
+    assert first.text.startswith(f"etcdctl --endpoints={NAMES}")
+    assert second.text.startswith("docker exec")
+
+
+@pytest.mark.parametrize("tls", [False, True])
+def test_a_viewer_gets_no_command_that_issues_a_certificate(visitor, docker, tls):
+    builders.cluster_row("demo", tls=INITIAL_TLS.as_json() if tls else {})
+    assert "etcdpanel etcdctl" in visitor.get(PATH).text
+    Restriction.objects.create(user=visitor.user)
+    assert ("etcdpanel etcdctl" in visitor.get(PATH).text) != tls
 
 
 def test_a_panel_in_a_container_leads_with_docker_exec(visitor, docker):

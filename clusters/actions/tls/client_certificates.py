@@ -10,6 +10,7 @@ from django.utils import timezone
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
+from clusters.actions.authentication import read_unknown_auth
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
@@ -64,7 +65,8 @@ def issue_certificate(
         raise SpecError(problems)
     require_issuer(cluster)
     if is_auth_enabled(cluster_name):
-        # Not the current state: issuing must work without a worker or a quorum.
+        # The last known state: issuing must work without a worker or a quorum.
+        read_unknown_auth(actor, cluster_name)
         state, _seen_at = last_known_auth(cluster_name) or (AuthState(), None)
         clients = known_clients(cluster)
         found = certificate_warnings(name, clients, state, for_gateway=for_gateway)

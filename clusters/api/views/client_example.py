@@ -5,13 +5,13 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import queries
+from clusters.actions.applications import read_client_example
 from clusters.api.base import parse_query
 from clusters.api.fields import StrictSerializer
 from clusters.api.requests.base import optional_text
 from clusters.api.responses.applications import ClientExampleAnswer
 from clusters.api.responses.base import serialize
 from clusters.api.views.changes import ManagedClusterApiView
-from clusters.queries.applications import find_client_example
 from clusters.queries.clusters.connection_examples import (
     CLIENTS,
 )
@@ -41,5 +41,6 @@ class ClientExample(ManagedClusterApiView):
     )
     def get(self, request: Request, name: str) -> Response:
         query = parse_query(request, ClientExampleQuery)
-        example = find_client_example(queries.cluster_page(name), **query)
+        cluster = queries.cluster_page(name)
+        example = read_client_example(self.get_actor(), cluster, **query)
         return Response(serialize(ClientExampleAnswer, example))

@@ -11,6 +11,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.applications import read_client_example
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.core.clients.locations import ClientLocation
@@ -29,7 +30,6 @@ from clusters.management.next_step import (
 from clusters.management.tables import member_table
 from clusters.management.terminal.current import current_terminal
 from clusters.queries import ClusterPage, DatabaseSpace, maintenance
-from clusters.queries.applications import find_client_example
 from clusters.queries.clusters.client_commands import (
     describe_location,
     main_location,
@@ -87,8 +87,8 @@ class Command(PanelCommand):
 
     def _print_example(self, page: ClusterPage, args: Namespace) -> ExitCode:
         """Print the help on stderr, so that the code can be redirected to a file."""
-        example = find_client_example(
-            page, args.language, args.location, args.application
+        example = read_client_example(
+            self.actor, page, args.language, args.location, args.application
         )
         if args.json:
             self.print_json(example.as_json())

@@ -17,7 +17,7 @@ from clusters.queries.clusters.client_commands import (
     main_location,
     snippet_target,
 )
-from clusters.queries.clusters.container_access import ContainerAccess
+from clusters.queries.clusters.container_access import ContainerAccess, compose_lines
 from clusters.queries.clusters.detail import ClusterPage
 from clusters.queries.clusters.etcdctl_shortcuts import Shortcut, etcdctl_shortcuts
 from clusters.queries.clusters.locations import ClientLocations, LocationView
@@ -32,6 +32,8 @@ LOCATION_TITLES: Mapping[ClientLocation, Text] = {
 SERVICES = ("patroni", "kubernetes")
 CLIENTS = ("etcdctl", "curl", "python", "go", "java", "node", *SERVICES)
 _LOGIN_VARIABLES = ("ETCD_USER", "ETCD_PASSWORD")
+# Where a container finds the certificate files.
+_CLIENT_FOLDER = "/client"
 _OTHER_NAMES = {
     "golang": "go",
     "node.js": "node",
@@ -83,6 +85,12 @@ class LocationExamples:
     def services(self) -> list[Example]:
         return [one for one in self.examples if one.key in SERVICES]
 
+    @property
+    def variables(self) -> list[str]:
+        """Return the environment variables that the examples read."""
+        texts = "".join(example.text for example in self.examples)
+        return [name for name in _LOGIN_VARIABLES if name in texts]
+
     def with_notes(self, example: Example) -> Example:
         """Return the example with a help that also says where it works."""
         notes = (describe_location(self.access), self.auto_sync_note, example.help)
@@ -111,11 +119,25 @@ class ConnectionExamples:
         tab = self.get(ClientLocation.CONTAINER)
         parts = [f"docker run --network {shlex.quote(tab.access.network)}"]
         if self.has_tls:
-            parts += ['--volume "$PWD":/client', "--workdir /client"]
-        texts = "".join(example.text for example in tab.examples)
-        if variables := [name for name in _LOGIN_VARIABLES if name in texts]:
-            parts.append(" ".join(f"--env {name}" for name in variables))
+            parts += [
+                f'--volume "$PWD":{_CLIENT_FOLDER}',
+                f"--workdir {_CLIENT_FOLDER}",
+            ]
+        if tab.variables:
+            parts.append(" ".join(f"--env {name}" for name in tab.variables))
         return " \\\n  ".join(parts) + " IMAGE"
+
+    @property
+    def compose(self) -> str:
+        """Return the lines of a Compose file that do the same as `docker_run`."""
+        tab = self.get(ClientLocation.CONTAINER)
+        settings: dict[str, object] = {}
+        if self.has_tls:
+            settings["volumes"] = [f".:{_CLIENT_FOLDER}"]
+            settings["working_dir"] = _CLIENT_FOLDER
+        if tab.variables:
+            settings["environment"] = tab.variables
+        return compose_lines(tab.access.network, **settings)
 
     def get(self, location: str) -> LocationExamples:
         return next(one for one in self.locations if one.access.location == location)
@@ -140,6 +162,7 @@ def connection_examples(
     key: str = "hello",
     user: str = "",
     wants_login: bool | None = None,
+    is_viewer: bool = False,
 ) -> ConnectionExamples:
     """Return examples that put and get `key`, as `user` if they log in.
 
@@ -150,6 +173,8 @@ def connection_examples(
         commands = replace(commands, wants_login=wants_login)
     spec, views = row.to_spec(row.members.all()), cluster.require_locations()
     shortcuts = list(etcdctl_shortcuts(cluster, commands, key, user))
+    if is_viewer and commands.has_tls:  # they issue a certificate, which viewers cannot
+        shortcuts = [one for one in shortcuts if one.key != "panel"]
 
     def build(location: ClientLocation) -> LocationExamples:
         view = views.get(location)

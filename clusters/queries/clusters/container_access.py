@@ -1,6 +1,7 @@
 """Connection details for clients that run in other containers."""
 
 from dataclasses import dataclass
+from typing import Any
 
 from clusters.core.clients.locations import HOST_NETWORK
 from clusters.core.compose.images import looks_like_etcd, parse_service_image
@@ -34,11 +35,8 @@ class ContainerAccess:
 
 def container_access(spec: ClusterSpec, view: LocationView) -> ContainerAccess:
     """Return the access from a container, with the lines for its Compose file."""
-    network, aliases, lines = "", [], ""
-    if view.network == HOST_NETWORK:
-        lines = dump_compose(host_network_snippet([APP]))
-    elif network := view.network:
-        lines = dump_compose(join_network_snippet(network, {APP: ()}))
+    network, aliases = "" if view.network == HOST_NETWORK else view.network, []
+    if network:
         aliases = [
             f"{spec.tls_of(member).client_scheme}://{alias}:{CLIENT_PORT}"
             for member in spec.voters
@@ -49,9 +47,19 @@ def container_access(spec: ClusterSpec, view: LocationView) -> ContainerAccess:
         network=network,
         urls=view.urls,
         aliases=tuple(dict.fromkeys(aliases)),
-        compose=lines,
+        compose=compose_lines(view.network) if view.network else "",
         etcdctl=_etcdctl(spec) if spec.capabilities.containers else "",
     )
+
+
+def compose_lines(network: str, **settings: Any) -> str:
+    """Return the lines that put a service with these settings on the network."""
+    if network == HOST_NETWORK:
+        document = host_network_snippet([APP])
+    else:
+        document = join_network_snippet(network, {APP: ()})
+    document["services"][APP] |= settings
+    return dump_compose(document)
 
 
 def _etcdctl(spec: ClusterSpec) -> str:

@@ -81,19 +81,28 @@ def _panel_commands(cluster: str, commands: ClientCommands, key: str, user: str)
     if not (commands.wants_login and commands.has_tls):
         login = _login_flag(commands, user)
         return _put_and_get(f"etcdpanel etcdctl {cluster}{login}", key)
-    first: list[str] = []
+    setup: list[str] = []
     if not user:
         state, _seen_at = last_known_auth(cluster) or (AuthState(), None)
-        user, first = example_user(cluster, state, key)
+        user, setup = example_user(cluster, state, key)
     as_user = f"etcdpanel etcdctl --as={shlex.quote(user)} {cluster}"
-    return " &&\n".join([*first, _put_and_get(as_user, key)])
+    if not setup:
+        return _put_and_get(as_user, key)
+    # Skip the setup once it is done, since a role or user cannot be added twice.
+    is_done = f"{as_user} put {_key_argument(key)} world >/dev/null 2>&1"
+    steps = " &&\n  ".join(setup)
+    return f"{is_done} || {{\n  {steps}\n}} &&\n{_put_and_get(as_user, key)}"
 
 
 def _login_flag(commands: ClientCommands, user: str) -> str:
     return f" --user={shell_word(user or 'root')}" if commands.wants_login else ""
 
 
+def _key_argument(key: str) -> str:
+    return ("-- " if key.startswith("-") else "") + shell_word(key)
+
+
 def _put_and_get(etcdctl: str, key: str) -> str:
-    word = ("-- " if key.startswith("-") else "") + shell_word(key)
+    word = _key_argument(key)
     # Joined by && so that a password prompt does not read the second line as its input.
     return f"{etcdctl} put {word} world &&\n{etcdctl} get {word}"

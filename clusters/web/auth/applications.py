@@ -21,6 +21,7 @@ from clusters.queries.applications import (
     AddedApplication,
     describe_enabling,
     existing_application,
+    find_missing_certificate,
     issues_certificates,
 )
 from clusters.queries.authentication import is_auth_enabled
@@ -77,7 +78,8 @@ def show(request: HttpRequest, name: str) -> HttpResponse:
     if application is None:
         return redirect("cluster_auth", name=name)
     context = _examples_context(name, application, is_enforced=shown.state.enabled)
-    return render(request, "clusters/auth/application.html", context | {"shown": shown})
+    context |= {"shown": shown, "missing": find_missing_certificate(name, application)}
+    return render(request, "clusters/auth/application.html", context)
 
 
 def application_url(cluster: str, application: str) -> str:

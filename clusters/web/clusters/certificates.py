@@ -137,7 +137,7 @@ def _render_form(
         "name": name,
         **_issued(request, name),
         "clients": {
-            "entered": request.POST,
+            "entered": request.POST if request.method == "POST" else request.GET,
             **refusal,
             **_LIFETIMES,
         },

@@ -5,13 +5,21 @@ import io
 import re
 import stat
 import zipfile
+from datetime import timedelta
 
 import pytest
+from django.utils import timezone
 
 from clusters.actions.authentication import read_auth
-from clusters.models import ClientCertificate
+from clusters.actions.tls.client_certificates import (
+    issue_certificate,
+    revoke_certificate,
+)
+from clusters.core.tls_state import TlsMode, TlsState
+from clusters.models import AuthObservation, ClientCertificate, Cluster, Member
+from clusters.models.authorities import create_authority
 from tests.api.conftest import api, token, user  # noqa: F401 (fixtures)
-from tests.engine.auth.test_applications import add, logs_in
+from tests.engine.auth.test_applications import add, logs_in, refusal
 from tests.engine.auth.test_changes import enable
 from tests.engine.conftest import ACTOR
 from tests.management.conftest import _in_english, manage  # noqa: F401 (fixtures)
@@ -209,3 +217,105 @@ def test_a_later_certificate_has_examples_under_its_users_prefix(
         assert manage("issue_certificate", "a", name).err == ""
         readme = (tmp_path / f"a-{name}/README.md").read_text()
         assert "put /app/hello world" in readme
+
+
+@pytest.mark.usefixtures("command")  # for its temporary folder
+def test_users_that_a_restore_made_unknown_are_read(
+    create,
+    finish,
+    manage,  # noqa: F811
+    api,  # noqa: F811
+    operator,
+):
+    finish(create(tls=True))
+    add()
+    enable()
+    uses = (
+        lambda: manage("show_cluster", "a", "--application=app").out,
+        lambda: api.found("/clusters/a/example/?application=app")["text"],
+        lambda: operator.get(f"{BASE}auth/application/", name="app").text,
+    )
+    for use in uses:
+        AuthObservation.objects.all().delete()
+        assert "put /app/hello world" in use()
+
+    AuthObservation.objects.all().delete()
+    assert "permission denied" not in manage("issue_certificate", "a", "app").err
+    assert AuthObservation.objects.exists()
+    AuthObservation.objects.all().delete()
+    operator.get(f"{BASE}connect/")
+    assert AuthObservation.objects.exists()
+
+
+def test_users_that_cannot_be_read_are_not_called_missing(cluster, api, no_worker):  # noqa: F811
+    add()
+    no_worker()
+    path = "/clusters/a/example/?application=app"
+    assert "/app/hello" in api.found(path)["text"]
+
+    AuthObservation.objects.all().delete()
+
+    assert api.get(path).json()["code"] == "no_worker_answer"
+
+
+def application_page(operator):
+    return operator.get(f"{BASE}auth/application/", name="app")
+
+
+def test_an_application_is_offered_a_certificate_after_enabling_tls(
+    cluster,
+    change,
+    operator,
+    manage,  # noqa: F811
+):
+    add()
+    assert change("enable_tls").state == "succeeded"
+
+    page = application_page(operator)
+
+    notice = page.root.id("needs-certificate")
+    assert "needs a certificate" in notice.text
+    assert "shown once" not in page.text
+    assert (
+        "certificate issue a app)"
+        in manage("show_cluster", "a", "--application=app").err
+    )
+    form = operator.get(notice.one("a")["href"]).root
+    assert form.id("id_certificate_name")["value"] == "app"
+    issue_certificate(ACTOR, "a", name="app")
+    assert "shown once" in application_page(operator).text
+
+
+def test_an_application_logs_in_as_a_valid_certificate(
+    create,
+    finish,
+    operator,
+    manage,  # noqa: F811
+):
+    finish(create(tls=True))
+    add(login="password")
+    enable()
+    revoke_certificate(ACTOR, "a", issue_certificate(ACTOR, "a", name="app").serial)
+    assert "curl -sS" in manage("show_cluster", "a", "--application=app").out
+    assert "shown once" in application_page(operator).text
+
+    ClientCertificate.objects.filter(for_gateway=False).delete()
+    ClientCertificate.objects.update(expires_at=timezone.now() - timedelta(days=1))
+
+    notice = application_page(operator).root.id("needs-certificate")
+    assert "revoked, expired" in notice.text
+    box = operator.get(notice.one("a")["href"]).root.one("input", name="for_gateway")
+    assert box.has("checked")
+
+
+def test_with_tls_on_only_some_members_it_says_to_finish_that(cluster, operator):
+    add()
+    create_authority(Cluster.objects.get(), 1)
+    mixed = TlsState(mode=TlsMode.MIXED, trusted=(1,), issuer=1)
+    Member.objects.filter(name="etcd1").update(tls=mixed.as_json())
+
+    notice = application_page(operator).root.id("needs-certificate")
+
+    assert "First finish enabling TLS" in notice.text
+    assert notice.one("a")["href"] == f"{BASE}security/"
+    assert refusal("other") == "tls_not_enabled"

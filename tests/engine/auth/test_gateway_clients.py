@@ -61,7 +61,9 @@ def test_connect_first_adds_a_user_if_none_may_write(create, finish, operator, m
     manage("grant_permission", "a", "app", "readwrite", "/app/", "--prefix")
     manage("add_etcd_user", "a", "app", "--no-password", "--role=app")
 
-    *first, put, get = first_example(operator)
+    _check, _, rest = " && ".join(first_example(operator)).partition(" || { ")
+    *first, put, get = rest.replace(" }", "").split(" && ")
+    assert len(first) == 3
     for line in first:
         assert manage(*load_printed(line)).code == 0
 

@@ -28,7 +28,8 @@ _INSTALL_ETCDCTL = say(
 _BASE64 = say("Keys and values are in Base64.")
 _NEEDS_JQ = say("The login needs jq.")
 # Code 9 says that authentication is off. curl then omits the empty header.
-_JQ_FILTER = """'if .code == 9 then "" else .token end'"""
+# `halt_error` prints any other response without a token, which may not be JSON.
+_JQ_FILTER = """'(fromjson? | if .code == 9 then "" else .token end) // halt_error'"""
 
 
 def etcdctl_snippet(target: Target) -> Snippet:
@@ -91,5 +92,5 @@ def _log_in(target: Target, curl: str) -> str:
     return (
         f"TOKEN=$(jq -n {body} |\n"
         f'  {curl}{_BREAK}"$ENDPOINT/v3/auth/authenticate" -d @- |\n'
-        f"  jq -er {_JQ_FILTER})"
+        f"  jq -Rsr {_JQ_FILTER})"
     )
