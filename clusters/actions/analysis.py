@@ -12,8 +12,8 @@ from django.utils import timezone
 
 from clusters.actions.backups.snapshots import take_analysis_snapshot
 from clusters.actions.enqueue import announce_request
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.key_requests import find_authorized
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import (
     AccessLevel,
     Actor,

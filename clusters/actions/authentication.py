@@ -8,9 +8,9 @@ from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.decorators import Arguments
 from clusters.actions.audit.entries import build_entry
 from clusters.actions.enqueue import announce_request, enqueue_credentials_test
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import AccessLevel, Actor, authorize, require_idle
 from clusters.actions.waiting import count_waiting_read
 from clusters.actions.worker_requests import ask_worker

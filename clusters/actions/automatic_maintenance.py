@@ -11,10 +11,10 @@ from django.utils import timezone
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
 from clusters.actions.audit.refusals import defer_refusals
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
 from clusters.actions.members.changes import change_members
 from clusters.actions.policy import Policy, action
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import Actor, get_active_operation
 from clusters.core.errors import PanelError
 from clusters.core.maintenance import parse_min_size, parse_percent, parse_window

@@ -8,7 +8,6 @@ from django.db import IntegrityError, transaction
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.advisory_log import log_advisory
 from clusters.actions.audit import record
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.members.changes import (
     require_previewed_plan,
@@ -16,6 +15,7 @@ from clusters.actions.members.changes import (
     start_change,
 )
 from clusters.actions.policy import Policy, action
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import (
     Actor,
     concurrent_change_error,

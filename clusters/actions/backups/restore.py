@@ -19,11 +19,11 @@ from clusters.actions.backups.upload_verification import (
     verify_snapshot_of_deleted_cluster,
     verify_uploaded_snapshot,
 )
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.key_requests import request_briefly
 from clusters.actions.lookup import find_cluster, require_current_definition
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import (
     Actor,
     get_active_operation,

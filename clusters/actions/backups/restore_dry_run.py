@@ -5,10 +5,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from clusters.actions.authentication import refresh_users
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.key_counts import count_keys_now
 from clusters.actions.key_requests import find_authorized, request_briefly
 from clusters.actions.lookup import find_cluster, require_current_definition
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import (
     AccessLevel,
     Actor,

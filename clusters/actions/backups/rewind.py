@@ -9,9 +9,9 @@ from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import add_details
 from clusters.actions.backups.listing import await_listings
 from clusters.actions.backups.restore import start_with_params
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.key_requests import request_briefly
 from clusters.actions.policy import Policy, action
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import Actor, run_idempotent, start_operation
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.backups.choice import Choice

@@ -3,9 +3,9 @@
 from django.db import transaction
 
 from clusters.actions.audit import record
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError
 from clusters.core.etcd.ids import as_hex_or_empty

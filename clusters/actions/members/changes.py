@@ -10,7 +10,6 @@ from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import add_details
 from clusters.actions.audit.decorators import Arguments
 from clusters.actions.audit.operations import get_action_name
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import (
     find_cluster,
     require_current_definition,
@@ -18,6 +17,7 @@ from clusters.actions.lookup import (
 )
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import (
     Actor,
     concurrent_change_error,

@@ -18,11 +18,11 @@ from clusters.actions.backups.restore import (
     start_with_params,
 )
 from clusters.actions.external.migrated_source import warn_of_uncopied_writes
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.key_counts import count_keys_now
 from clusters.actions.key_requests import find_authorized
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import (
     AccessLevel,
     Actor,

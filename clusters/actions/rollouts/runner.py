@@ -19,9 +19,9 @@ from clusters.actions.automatic_maintenance import (
 )
 from clusters.actions.backups.schedules import change_schedule
 from clusters.actions.health.automation import change_cluster
-from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.members.changes import change_members
 from clusters.actions.provisioning.lifecycle import create_cluster
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import Actor, get_active_operation
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import PanelError, SpecError

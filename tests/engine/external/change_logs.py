@@ -8,8 +8,8 @@ import pytest
 from django.db import connection
 
 from clusters import actions
+from clusters.actions import refresh
 from clusters.actions.backups.rewind import take_past_snapshot
-from clusters.actions.health import refresh
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.engine import wiring
 from clusters.engine.change_log import recording

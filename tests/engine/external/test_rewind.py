@@ -10,8 +10,8 @@ from django.test import Client
 from django.utils import timezone
 
 from clusters import actions, queries
+from clusters.actions import refresh
 from clusters.actions.backups.rewind import take_past_snapshot
-from clusters.actions.health import refresh
 from clusters.actions.keyspace.values import read_history
 from clusters.core.errors import SpecError
 from clusters.engine import wiring

@@ -13,7 +13,7 @@ from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters import queries, tasks
-from clusters.actions.health import refresh
+from clusters.actions import refresh
 from clusters.core.errors import Unavailable
 from clusters.core.health.divergence import Divergence
 from clusters.core.health.issue import IssueCode

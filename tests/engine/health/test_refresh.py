@@ -3,7 +3,7 @@
 import pytest
 
 from clusters import actions, queries, tasks
-from clusters.actions.health import refresh
+from clusters.actions import refresh
 from clusters.engine.health import full_check
 from tests.engine.change_helpers import get_rejection_codes
 from tests.engine.conftest import ACTOR

@@ -12,7 +12,7 @@ from django.conf import settings  # noqa: TID251 (passed on to a worker)
 from django.db import connection
 
 from clusters import actions
-from clusters.actions.health import refresh
+from clusters.actions import refresh
 from clusters.actions.migration.requests import migrate_cluster, read_migration
 from clusters.core.request import ClusterRequest
 from clusters.engine import failpoints

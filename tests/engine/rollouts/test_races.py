@@ -5,8 +5,8 @@ from datetime import timedelta
 
 from django.utils import timezone
 
+from clusters.actions import refresh
 from clusters.actions.automatic_maintenance import start_due_defragmentation
-from clusters.actions.health import refresh
 from clusters.actions.rollouts import requests, runner
 from clusters.engine.health import full_check
 from clusters.models import Cluster, Observation, Operation, Rollout, lease_owner
