@@ -10,14 +10,18 @@ import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from ipaddress import IPv4Address
 from typing import Any
 
 import docker.errors
 
+from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Endpoint
 from clusters.core.hosts.container import ETCD
 from clusters.core.network.paths import Blockage
+from clusters.core.network.urls import is_loopback
 from clusters.core.spec import ANY_ADDRESS, CLIENT_PORT
+from clusters.core.text import say
 from clusters.drivers.docker import container_specs
 from clusters.drivers.docker.api_errors import get_error_message, translate_api_error
 from clusters.drivers.docker.client import Client
@@ -65,6 +69,8 @@ class PathProbeMixin(DockerInspector, DirectDialer):
                     body, probe.name
                 )
                 client.start(probe.name)
+                if not probe.answers and not self._engine.connect().is_local:
+                    _require_unicast(client, probe)
                 is_ready = not (probe.listen and probe.answers)
                 return is_ready or _await_listening(client, probe.name)
             except docker.errors.APIError as error:
@@ -93,6 +99,8 @@ class PathProbeMixin(DockerInspector, DirectDialer):
 
     def close_probe(self, name: str) -> None:
         with self._engine.use_client() as client:
+            with suppress(docker.errors.APIError):  # of a worker that died
+                client.remove_container(f"{name}-route", force=True, v=True)
             try:
                 client.remove_container(name, force=True, v=True)
             except docker.errors.NotFound:
@@ -151,6 +159,41 @@ def _build_body(probe: ProbeSpec, network: str) -> dict[str, Any]:
         "Ulimits": [{"Name": "cpu", "Soft": _CPU_SECONDS, "Hard": _CPU_SECONDS}],
     }
     return body
+
+
+def _require_unicast(client: Client, probe: ProbeSpec) -> None:
+    """Raise BackendError for a broadcast address, which the probe could bind too.
+
+    The machine itself has no route to it, and refuses the connection at a real one.
+    """
+    for address in {one.host for one in probe.listen} - {ANY_ADDRESS}:
+        # Both ends of a subnet have two equal last bits.
+        if is_loopback(address) or int(IPv4Address(address)) % 4 in {1, 2}:
+            continue
+        argv = [
+            container_specs.ETCDCTL,
+            f"--endpoints=http://{address}:{_CLOSED_PORT}",
+            *("--command-timeout=1s", "endpoint", "status"),
+        ]
+        body = container_specs.build_isolated_body(probe.image, argv)
+        body["HostConfig"] |= {"NetworkMode": "host", "AutoRemove": False}
+        created = client.create_container_from_config(  # type: ignore[no-untyped-call]
+            body, f"{probe.name}-route"
+        )
+        try:
+            client.start(created["Id"])
+            client.wait(created["Id"], timeout=int(_START_SECONDS))
+            output = client.logs(created["Id"])
+        finally:
+            client.remove_container(created["Id"], force=True, v=True)
+        if b"network is unreachable" in output:
+            raise BackendError(
+                say(
+                    "{address} is not an address of the engine's machine.",
+                    address=address,
+                ),
+                code="address_not_here",
+            )
 
 
 def _await_listening(client: Client, name: str) -> bool:
