@@ -9,6 +9,7 @@ from clusters.core.text import Text, say, say_count
 
 # The cause for a member that does not answer at an address that its host had before.
 ADDRESS_CHANGED = "address_changed"
+ADDRESS_NOT_HERE = "address_not_here"
 
 
 def find_new_address(used: str, host_address: str) -> str:
@@ -31,6 +32,30 @@ def diagnose_changed_address(host: str, old: str, new: str) -> MemberHealthFacts
         "new address."
     )
     return build_diagnosis(ADDRESS_CHANGED, why, advice)
+
+
+def diagnose_lost_address(host: str, old: str, new: str) -> MemberHealthFacts:
+    """Return the facts for a member whose address is gone; `new` may be unknown."""
+    why = say(
+        "It uses the address {address}, which {host} no longer has.",
+        host=host,
+        address=old,
+    )
+    facts = (
+        diagnose_changed_address(host, old, new)
+        if new
+        else build_diagnosis(ADDRESS_NOT_HERE, why, lost_address_advice(host, old))
+    )
+    return facts | {"why": why.as_json(), "lacks_address": True}
+
+
+def lost_address_advice(host: str, address: str) -> Text:
+    return say(
+        "{host} no longer has {address}. Set the host's advertise address to its "
+        "new one, or give the machine the old one back.",
+        host=host,
+        address=address,
+    )
 
 
 def changed_address_advice(names: Sequence[str], *, has_quorum: bool) -> Text:

@@ -25,6 +25,8 @@ class MemberHealthFacts(TypedDict, total=False):
     remedy: str
     evidence: list[str]
     log_read_at: str
+    # Its host has just said that it lacks the member's bind address.
+    lacks_address: bool
     # The checks in a row that could not read its host, which passes its own check.
     host_failures: int
     # Its container, unit or process, and the operation that created it.

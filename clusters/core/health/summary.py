@@ -46,7 +46,10 @@ _FROM_THE_DEFINITION = {
 _NO_DISK = say("The data disk is missing on {hosts}, so {names} cannot start.")
 _OUT_OF_REACH = say("The panel cannot reach {names} on {hosts}.")
 _CUT_OFF = say("The panel cannot reach {names} on {hosts}, but other members can.")
-_CAUSE_LABELS = {"data_damaged": say("its data is damaged")}
+_CAUSE_LABELS = {
+    "data_damaged": say("its data is damaged"),
+    ADDRESS_CHANGED: say("its host has a new address"),
+}
 _STATUS_LABELS: Mapping[MemberStatus, Text] = {
     MemberStatus.UNSTARTED: say("stopped"),
     MemberStatus.UNREACHABLE: say("does not answer"),
@@ -75,6 +78,7 @@ class MemberHealth:
     error: str = ""
     advice: Text = NOTHING
     is_port_taken: bool = False
+    lacks_address: bool = False
     is_emptied: bool = False
     is_stopped: bool = False
     cause: str = ""
@@ -275,8 +279,8 @@ def _describe_not_serving(down: Sequence[MemberHealth]) -> Text:
 def _status_label(member: MemberHealth) -> Text:
     if member.is_port_taken:
         return say("its port is in use")
-    if member.cause == ADDRESS_CHANGED:
-        return say("its host has a new address")
+    if member.lacks_address:
+        return say("its host no longer has its address")
     if label := _CAUSE_LABELS.get(member.cause) or _STATUS_LABELS.get(member.status):
         return label
     if member.error in READ_TIMEOUTS:

@@ -36,15 +36,13 @@ def replace_problems(
     others = [m for m in spec.peers if m != member and not m.waits_to_join]
     down = [other.name for other in others if other.name not in serving]
     if not others:
-        yield _problem(
-            "last_member",
-            say(
-                "{name} is the only member, so no other one has its data.",
-                name=member.name,
-            ),
+        text = say(
+            "{name} is the only member, so no other one has its data.", name=member.name
         )
+        yield _problem("last_member", _with_recovery(text, spec, serving))
     elif len(others) - len(down) < quorum(len(others)):
-        yield _problem("breaks_quorum", _no_quorum_message(others, down))
+        text = _no_quorum_message(others, down)
+        yield _problem("breaks_quorum", _with_recovery(text, spec, serving))
     elif down and not can_add_while_member_down(spec.version):
         yield _problem(
             "other_member_down",
@@ -58,6 +56,15 @@ def replace_problems(
     if not is_lost:
         text = _not_lost_message(member, is_host_usable=is_host_usable)
         yield _problem(MEMBER_NOT_LOST, text, can_accept=True)
+
+
+def _with_recovery(reason: Text, spec: ClusterSpec, serving: Collection[str]) -> Text:
+    """Add the cure for a cluster without a quorum."""
+    cure = say(
+        "If the members cannot serve again, recover the cluster ({command}).",
+        command=f"etcdpanel cluster recover {spec.name}",
+    )
+    return reason if serving else say("{first} {then}", first=reason, then=cure)
 
 
 def _not_lost_message(member: MemberSpec, *, is_host_usable: bool) -> Text:

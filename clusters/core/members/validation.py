@@ -5,11 +5,12 @@ with fresh reports.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from clusters.core.errors import Problem, advisory_problem, field_problem
 from clusters.core.etcd.topology import MAX_SIZE, SIZES, quorum
+from clusters.core.health.addresses import ADDRESS_NOT_HERE
 from clusters.core.hosts.validation import unusable_host_problems
 from clusters.core.members.eligibility import get_default_hosts, new_host_problems
 from clusters.core.members.fault_tolerance import FaultTolerance, QuorumState
@@ -33,8 +34,9 @@ class ObservedMembers:
     """Names of the members that serve, run, have lost their data, or lead.
 
     `absent` members are known to take no part in raft, and `leaderless` ones answer but
-    do not serve. `emptied` members still run on deleted files. `releases` are the etcd
-    versions that the members run.
+    do not serve. `emptied` members still run on deleted files. The hosts of those
+    `without_address` lack their bind address. `releases` are the etcd versions that the
+    members run.
     """
 
     serving: frozenset[str] = frozenset()
@@ -43,6 +45,7 @@ class ObservedMembers:
     absent: frozenset[str] = frozenset()
     leaderless: frozenset[str] = frozenset()
     emptied: frozenset[str] = frozenset()
+    without_address: frozenset[str] = frozenset()
     leader: str = ""
     releases: frozenset[str] = frozenset()
 
@@ -249,6 +252,54 @@ def stopping_problems(
     if member.is_stopped or member.name not in observed.running:
         text = say("{name} is not running.", name=member.name)
         yield field_problem("member", "member_not_running", text)
+
+
+def lost_address_problems(
+    spec: ClusterSpec, names: Iterable[str], observed: ObservedMembers
+) -> Iterator[Problem]:
+    """Refuse to start members at an address that their host no longer has."""
+    lost = [name for name in names if name in observed.without_address]
+    if not lost:
+        return
+    member = spec.member(lost[0])
+    cure = say("Give the machine that address back, or replace {name}.", name=lost[0])
+    if not observed.serving:
+        cure = say(
+            "Give the machine that address back, or recover the cluster, which keeps "
+            "its data ({command}).",
+            command=f"etcdpanel cluster recover {spec.name}",
+        )
+    why = say(
+        "{name} cannot start, because {host} no longer has its address {address}.",
+        name=member.name,
+        host=member.host,
+        address=spec.bind_address_of(member),
+    )
+    text = say("{first} {then}", first=why, then=cure)
+    yield field_problem("members", ADDRESS_NOT_HERE, text)
+
+
+def down_member_problems(
+    spec: ClusterSpec, observed: ObservedMembers, reason: Callable[[str], Text]
+) -> Iterator[Problem]:
+    """Require all members to serve; `reason` gets the names of those that do not."""
+    down = [
+        m.name for m in spec.peers if m.is_stopped or m.name not in observed.serving
+    ]
+    if not down:
+        return
+    names = ", ".join(down)
+    cure = say("Start, replace or remove {names}.", names=names)
+    if lost := next(lost_address_problems(spec, down, observed), None):
+        cure = lost.text
+    elif not observed.serving:  # no member can be replaced or removed
+        cure = say(
+            "Start the members. If they cannot serve again, recover the cluster "
+            "({command}).",
+            command=f"etcdpanel cluster recover {spec.name}",
+        )
+    text = say("{first} {then}", first=reason(names), then=cure)
+    yield field_problem("members", "other_member_down", text)
 
 
 def get_restart_order(spec: ClusterSpec, observed: ObservedMembers) -> tuple[str, ...]:

@@ -56,6 +56,7 @@ from clusters.core.members.outdated import OUTDATED_ISSUE
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     NO_ANSWER,
+    NO_TUNNEL,
     MemberReport,
     ObservedCluster,
     ObservedInstance,
@@ -295,7 +296,7 @@ def evaluate(
         facts |= diagnosis or diagnose_down_member(row, status, instance, driver)
         if not report.reachable:
             cause = facts.get("cause", "")
-            facts |= diagnose_member_address(row, member, observed, cause)
+            facts |= diagnose_member_address(row, spec, observed, driver, cause)
         facts |= diagnose_member_data(
             spec, member, observed, hands_off=cluster.hands_off
         )
@@ -397,6 +398,9 @@ def _member_facts(
     reports: Mapping[str, MemberReport],
 ) -> MemberHealthFacts:
     report = reports[member.name]
+    if report.error == NO_TUNNEL and observed.hosts[member.host].facts.usable:
+        # SSH works, but the machine's own connection to the member timed out.
+        report = replace(report, error="unavailable")
     instance = _instance(spec, member, observed)
     facts: MemberHealthFacts = {
         "started_at": instance.started_at if instance else "",
@@ -448,6 +452,7 @@ def _build_member_state(
         advice=Text.from_json(facts.get("advice")),
         cause=facts.get("cause", ""),
         is_port_taken=bool(report.port_holder),
+        lacks_address=facts.get("lacks_address", False),
         is_emptied=status == MemberStatus.STARTED
         and facts.get("cause") == DATA_REMOVED,
     )

@@ -14,8 +14,11 @@ from clusters.core.errors import BackendError
 from clusters.core.health import lost_data
 from clusters.core.health.addresses import (
     ADDRESS_CHANGED,
+    ADDRESS_NOT_HERE,
     diagnose_changed_address,
+    diagnose_lost_address,
     find_new_address,
+    lost_address_advice,
 )
 from clusters.core.health.diagnosis import (
     LINES_TO_READ,
@@ -28,8 +31,9 @@ from clusters.core.health.facts import MemberHealthFacts, build_diagnosis
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import FROZEN, MemberStatus
+from clusters.core.network.urls import is_loopback
 from clusters.core.observed import ObservedCluster, ObservedInstance, RunState
-from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.spec import ANY_ADDRESS, ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.drivers.base import Driver
 from clusters.engine.health.threads import network_call
@@ -79,26 +83,46 @@ def diagnose_member_data(
 
 
 def diagnose_member_address(
-    row: Member, member: MemberSpec, observed: ObservedCluster, cause: str
+    row: Member,
+    spec: ClusterSpec,
+    observed: ObservedCluster,
+    driver: Driver,
+    cause: str,
 ) -> MemberHealthFacts:
     """Return facts for a silent member whose host has another address by now.
 
     `cause` is the diagnosis so far, which stays if it is specific: the host may have
-    both addresses. A bind address may differ on purpose, so it counts only once binding
-    it has failed.
+    both addresses. A bind address may differ on purpose, so it counts only once the
+    host lacks it. A running member does not notice that.
     """
-    used = member.published_address
-    if not used and cause == "address_not_here":
-        used = row.bind_address or row.cluster.bind_address
-    is_usable = observed.hosts[member.host].facts.usable
-    if not (used and is_usable) or cause in _NOT_ABOUT_ADDRESSES:
+    member = spec.member(row.name)
+    if not observed.hosts[member.host].facts.usable or cause in _NOT_ABOUT_ADDRESSES:
+        return {}
+    bound, used = spec.bind_address_of(member), member.published_address
+    is_gone = _lacks_address(driver, bound, member.client_port)
+    if is_gone or (not used and cause == ADDRESS_NOT_HERE):
+        used = bound
+    if not used:
         return {}
     checks = Observation.objects.filter(host=row.host)
     address = row.host.advertise_address or (
         checks.values_list("facts__address", flat=True).first() or ""
     )
     new = find_new_address(used, address)
+    if is_gone:
+        return diagnose_lost_address(member.host, used, new)
     return diagnose_changed_address(member.host, used, new) if new else {}
+
+
+def _lacks_address(driver: Driver, address: str, port: int) -> bool:
+    if address == ANY_ADDRESS or is_loopback(address):
+        return False
+    try:
+        with network_call():
+            driver.busy_ports(address, [port])
+    except BackendError as error:
+        return error.code == ADDRESS_NOT_HERE
+    return False
 
 
 def diagnose_down_member(
@@ -116,15 +140,9 @@ def diagnose_down_member(
     except BackendError:
         return {}
     facts = _diagnose_log(status, instance, lines)
-    if facts.get("cause") == "address_not_here":
-        facts["advice"] = say(
-            "{host} no longer has {address}. Set the host's advertise address to its "
-            "new one, or give the machine the old one back.",
-            host=row.host.name,
-            address=row.published_address
-            or row.bind_address
-            or row.cluster.bind_address,
-        ).as_json()
+    if facts.get("cause") == ADDRESS_NOT_HERE:
+        address = row.published_address or row.bind_address or row.cluster.bind_address
+        facts["advice"] = lost_address_advice(row.host.name, address).as_json()
     loops = status == MemberStatus.CRASH_LOOP
     if loops and cached and not facts["cause"] and _age(cached) <= CAUSE_LIFETIME:
         return cached  # a restarting member has not logged it yet
@@ -137,7 +155,7 @@ def _get_cached_diagnosis(
     """Return the earlier diagnosis if nothing has changed since."""
     before = Observation.objects.filter(member=row, status=status.value).first()
     facts: MemberHealthFacts = before.member_facts if before else {}
-    if facts.get("cause") == ADDRESS_CHANGED:
+    if facts.get("cause") == ADDRESS_CHANGED or facts.get("lacks_address"):
         return {}  # not from the log, and the address may have changed back
     if not (facts.get("cause") and facts.get("log_read_at")):
         return {}  # it may have been read while the member was just starting

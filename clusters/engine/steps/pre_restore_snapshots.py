@@ -314,5 +314,6 @@ def _build_saved_outcome(manifest: Manifest) -> Done:
         "member": manifest.member,
         "revision": manifest.revision,
         "keys": manifest.keys,
+        "has_quorum": manifest.has_quorum,
     }
     return Done(message=describe_snapshot(manifest), result=result)

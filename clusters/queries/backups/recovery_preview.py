@@ -235,6 +235,8 @@ def preview_recovery(
             *replacement_warnings(cluster, data, None),
         )
     located = tuple(_with_location(member, spec, target) for member in members)
+    if renumbering := _describe_renumbering(located):
+        request["found"]["is_complete"] = True
     return RecoveryView(
         keys_afterwards=data.keys,
         survivor_keys=None if snapshot else survivor_keys,
@@ -243,7 +245,7 @@ def preview_recovery(
         needed=needed,
         can_return=remaining.can_return,
         problems=problems,
-        lost=_describe_renumbering(located)
+        lost=renumbering
         or _describe_loss(
             cluster,
             dict(zip(voters, members, strict=True)),

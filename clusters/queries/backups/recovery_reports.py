@@ -14,6 +14,7 @@ from clusters.core.backups.recovery_messages import (
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.plan import StepKind
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
+from clusters.core.text import say
 from clusters.models import Cluster, Host, Operation
 from clusters.models.operation import OperationKind
 from clusters.models.restores import count_writes
@@ -89,9 +90,7 @@ def recovery_report(name: str) -> RecoveryReport | None:
         revision=data["revision"],
         keys=data["keys"],
         saved=_describe_saved(data),
-        lost=describe_lost_writes(
-            cluster, RevisionWatermark(**found["reached"]), data["revision"]
-        ),
+        lost=_describe_lost(cluster, found, data),
         moved=tuple(
             (name, host, current_hosts[name])
             for name, host in found["places"].items()
@@ -109,6 +108,21 @@ def _describe_saved(data: Mapping[str, Any]) -> str:
     return translate(
         describe_recovered_data(member, taken_at, data["keys"], data["revision"])
     )
+
+
+def _describe_lost(
+    cluster: Cluster, found: Mapping[str, Any], data: Mapping[str, Any]
+) -> str:
+    """Confirm a preview that expected no loss, if a majority's logs were compared."""
+    reached = RevisionWatermark(**found["reached"])
+    is_compared = data.get("member") and data.get("has_quorum")
+    if (
+        found.get("is_complete")
+        and is_compared
+        and data["revision"] >= reached.revision
+    ):
+        return translate(say("The members had their data, so no write was lost."))
+    return describe_lost_writes(cluster, reached, data["revision"])
 
 
 def describe_lost_writes(

@@ -26,7 +26,11 @@ from clusters.core.members.bind_validation import (
     other_machine_warnings,
 )
 from clusters.core.members.client_impact import ClientImpact
-from clusters.core.members.validation import get_rollout_order, member_host_problems
+from clusters.core.members.validation import (
+    down_member_problems,
+    get_rollout_order,
+    member_host_problems,
+)
 from clusters.core.plan.bind_address import get_address_fields
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
@@ -92,14 +96,15 @@ def validate_bind_address(context: ChangeContext) -> Iterator[Problem]:
     if not find_changing_members(spec, target):
         return
     yield from member_host_problems(spec.members, context.candidates)
-    serving = context.observed.serving
-    if down := [m.name for m in spec.peers if m.is_stopped or m.name not in serving]:
-        text = say(
+    yield from down_member_problems(
+        spec,
+        context.observed,
+        lambda names: say(
             "{names} must serve first, because every member restarts with the new "
-            "address. Start, replace or remove {names}.",
-            names=", ".join(down),
-        )
-        yield Problem(field="members", code="other_member_down", text=text)
+            "address.",
+            names=names,
+        ),
+    )
     yield from credential_problems(context)
     yield from other_machine_warnings(spec, address, context.candidates)
     yield from bind_address_warnings(

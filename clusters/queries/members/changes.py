@@ -392,6 +392,11 @@ def _observed_members(cluster: Cluster, version: str) -> ObservedMembers:
             for n, row in observations.items()
             if row.member_facts.get("cause") == DATA_REMOVED
         ),
+        without_address=frozenset(
+            n
+            for n, row in observations.items()
+            if row.member_facts.get("lacks_address")
+        ),
         leader=next(
             (n for n in serving if observations[n].member_facts.get("is_leader")), ""
         ),

@@ -10,6 +10,7 @@ from clusters.core.etcd.topology import quorum
 from clusters.core.members.validation import (
     BREAKS_QUORUM,
     NO_QUORUM,
+    down_member_problems,
     get_rollout_order,
     member_host_problems,
 )
@@ -150,14 +151,15 @@ def _rolling_problems(context: ChangeContext) -> Iterator[Problem]:
         yield Problem(field="tls", code="ca_unusable", text=text)
         return
     yield from member_host_problems(spec.members, context.candidates)
-    serving = context.observed.serving
-    if down := [m.name for m in spec.peers if m.is_stopped or m.name not in serving]:
-        text = say(
+    yield from down_member_problems(
+        spec,
+        context.observed,
+        lambda names: say(
             "{names} must serve first: a member that misses this change cannot reach "
-            "the others afterwards. Start, replace or remove {names}.",
-            names=", ".join(down),
-        )
-        yield Problem(field="members", code="other_member_down", text=text)
+            "the others afterwards.",
+            names=names,
+        ),
+    )
     yield from credential_problems(context)
     without_login = Cluster.objects.filter(name=spec.name, sealed_login="")
     if stage == Stage.UNDO_TLS and context.has_authentication and without_login:

@@ -14,6 +14,7 @@ from clusters.core.members.validation import (
     get_restart_order,
     joining_problems,
     leaving_problems,
+    lost_address_problems,
     member_host_problems,
     move_leader_problems,
     name_problems,
@@ -104,9 +105,13 @@ def _validate_restart(context: ChangeContext) -> Iterator[Problem]:
     if context.change_request.member:
         found = tuple(member_host_problems([context.member], candidates))
         found = found or tuple(restarting_problems(context.member, observed))
+        found = found or tuple(
+            lost_address_problems(spec, [context.member.name], observed)
+        )
         yield from found or survivor_warnings(context.member, observed)
     elif names := choose_members_to_restart(spec, observed, candidates):
         yield from member_host_problems(map(spec.member, names), candidates)
+        yield from lost_address_problems(spec, names, observed)
     else:
         yield NO_QUORUM
 
@@ -118,7 +123,9 @@ def _validate_stop(context: ChangeContext) -> Iterator[Problem]:
 
 def _validate_start(context: ChangeContext) -> Iterator[Problem]:
     found = tuple(member_host_problems([context.member], context.candidates))
-    yield from found or starting_problems(context.member, context.observed)
+    found = found or tuple(starting_problems(context.member, context.observed))
+    names = [context.member.name]
+    yield from found or lost_address_problems(context.spec, names, context.observed)
 
 
 def _validate_rolling(context: ChangeContext) -> Iterator[Problem]:

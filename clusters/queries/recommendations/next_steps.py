@@ -61,6 +61,7 @@ from clusters.queries.texts import translate
 # The period within which the number of automatic repairs is limited.
 _REPAIR_WINDOW = timedelta(minutes=10)
 _HEALTH_REFUSALS = {
+    "address_not_here",
     "breaks_quorum",
     "last_member",
     "member_down",

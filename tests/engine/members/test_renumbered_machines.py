@@ -4,9 +4,11 @@ import pytest
 from cryptography import x509
 
 from clusters import actions, queries
+from clusters.core.errors import SpecError
 from clusters.core.request import ClusterRequest
 from clusters.core.text import Text
 from clusters.models import Cluster, Host, Observation, Operation, Snapshot
+from clusters.queries import ChangeRequest
 from tests.engine.backups.test_restore import get_revision, write_keys
 from tests.engine.conftest import ACTOR
 from tests.engine.machines import add_machines, renumber
@@ -158,3 +160,32 @@ def test_a_repair_sets_restart_policies_although_another_member_fails(
     observe()
     assert queries.cluster_page("a").verdict.state == "degraded"
     assert Cluster.objects.get().observation.facts["serving"] == 2
+
+
+def test_every_refusal_leads_to_the_recovery_of_a_member_without_its_address(
+    world, transactional_db, finish
+):
+    add_machines(world, ("",))
+    request = ClusterRequest(
+        name="a", size=1, hosts=("m1",), bind_address="10.0.0.7", tls=True
+    )
+    assert finish(actions.create_cluster(ACTOR, request)).state == "succeeded"
+    observe()
+    world.change_address("10.0.0.7", "10.0.0.1")
+    world.crash("a-etcd1")
+    observe()
+    assert "no longer has its address" in queries.cluster_page("a").verdict.why
+
+    cure = "etcdpanel cluster recover a"
+    for wanted in (
+        ChangeRequest(kind="bind", bind_address="10.0.0.1"),
+        ChangeRequest(kind="restart", member="etcd1"),
+        ChangeRequest(kind="restart"),
+    ):
+        with pytest.raises(SpecError, match=cure):
+            actions.change_members(ACTOR, "a", wanted)
+    with pytest.raises(SpecError, match=cure):
+        actions.replace_member(ACTOR, "a", "etcd1")
+
+    assert finish(actions.recover_cluster(ACTOR, "a", confirm="a")).state == "succeeded"
+    assert "no write was lost" in queries.recovery_report("a").lost

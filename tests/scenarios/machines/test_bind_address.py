@@ -107,3 +107,49 @@ def test_members_stay_within_reach_of_a_panel_that_connects_by_tcp(site):
         change(site, name, "0.0.0.0")
 
     assert get_ids(site, name) == ids
+
+
+@pytest.mark.parametrize("kind", ["systemd"], indirect=True)
+def test_a_running_member_that_loses_its_address_is_recovered(site):
+    server, client = site.machines[1], site.client
+    second = f"{server.address.rpartition('.')[0]}.222"
+    server.run(f"ip address add {second}/24 dev eth0")
+    try:
+        name = site.create_cluster([server], size=1, bind_address=second, accept=ACCEPT)
+        put = """curl --fail --silent --data '{"key": "YQ=="}' """
+        server.run(f"{put} {site.endpoints(name)[0].removeprefix('http://')}/v3/kv/put")
+    finally:
+        server.run(f"ip address del {second}/24 dev eth0")
+    path = f"/clusters/{name}/"
+
+    until(lambda: "no longer has its address" in client.get(path)["verdict"]["why"])
+
+    cluster = client.get(path)
+    assert "Recover the cluster" in cluster["verdict"]["do"]
+    assert "no SSH connection" not in str(cluster)
+    consent = {"accept": ACCEPT, "confirm": name}
+    for action, body in (
+        ("bind-address/", {"bind_address": server.address, **consent}),
+        ("members/etcd1/restart/", consent),
+        ("members/etcd1/replace/", {}),
+    ):
+        status, answer = client.ask("POST", path + action, body)
+        assert status == 400, answer
+        assert f"etcdpanel cluster recover {name}" in str(answer)
+    report = client.manage("recover_cluster", name, "--confirm", name, "--wait")
+    assert site.wait_healthy(name)["bind_address"] == server.address
+    assert "no write was lost" in report
+    assert "keys: 1," in report
+
+
+def test_the_broadcast_address_of_a_machine_stops_no_member(site):
+    server = site.machines[1]
+    name, subnet = (
+        site.create_cluster([server], size=1),
+        server.address.rpartition(".")[0],
+    )
+
+    for address in (f"{subnet}.255", f"{subnet}.0"):
+        done = request(site, name, address)
+        assert (done["state"], done["code"]) == ("rejected", "address_not_here"), done
+    change(site, name, server.address)
