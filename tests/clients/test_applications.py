@@ -14,6 +14,7 @@ from etcdpanel.home import ROOT
 from tests.clients.examples import LANGUAGES, Shell, prepare_example
 from tests.clients.patroni import Node, patroni
 from tests.etcd_auth import enable_auth
+from tests.scenarios.changes import submit_and_wait
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.discovery_setup import version
 from tests.scenarios.panels import ports, unique
@@ -144,3 +145,18 @@ def test_patroni_runs_with_its_example_under_the_prefix(driven, tmp_path, monkey
 
     with patroni(settings["etcd3"], [files.ca, files.certificate, files.key]) as nodes:
         assert nodes[0].request("GET", "/primary") == 200
+
+
+def test_the_example_is_found_and_works_after_a_restore(driven, tmp_path):
+    cluster = create(driven, "3.6", tls=True)
+    enable_auth(driven, cluster)
+    added = add(driven, tmp_path, cluster, "cfg")
+    snapshots = f"/clusters/{cluster}/snapshots/"
+    submit_and_wait(driven, "POST", snapshots)
+    snapshot = driven.get(snapshots)["results"][0]["id"]
+    in_place = {"in_place": True, "confirm": cluster}
+
+    submit_and_wait(driven, "POST", f"/snapshots/{snapshot}/restore/", in_place)
+
+    example = driven.get(f"/clusters/{cluster}/example/?application=cfg")
+    assert added.run("etcdctl", example["text"]).endswith("/cfg/hello\nworld\n")

@@ -22,7 +22,7 @@ from tests.api.conftest import api, token, user  # noqa: F401 (fixtures)
 from tests.engine.auth.test_applications import add, logs_in, refusal
 from tests.engine.auth.test_changes import enable
 from tests.engine.conftest import ACTOR
- import observe_page
+from tests.engine.health.test_cluster_id import observe_page
 from tests.management.conftest import _in_english, manage  # noqa: F401 (fixtures)
 from tests.web.conftest import Visitor
 
@@ -231,7 +231,7 @@ def test_users_that_a_restore_made_unknown_are_read(
     finish(create(tls=True))
     add()
     enable()
-    observe_page()
+    observe_page(Cluster.objects.get())
     uses = (
         lambda: manage("show_cluster", "a", "--application=app").out,
         lambda: api.found("/clusters/a/example/?application=app")["text"],
