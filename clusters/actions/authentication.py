@@ -3,6 +3,8 @@
 from contextlib import suppress
 from dataclasses import replace
 
+from django.db import connection
+
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.decorators import Arguments
@@ -37,7 +39,7 @@ from clusters.models.credential_test import CredentialTestState
 from clusters.models.credentials import encrypt_login
 from clusters.models.external_rules import require_managed
 from clusters.queries.advisory import report_advisory
-from clusters.queries.authentication import last_known_auth
+from clusters.queries.authentication import is_auth_enabled, last_known_auth
 
 # Long enough for the sweep to find a request whose task message was lost.
 MAX_WAIT_SECONDS = 15.0
@@ -70,9 +72,14 @@ def read_latest_auth(actor: Actor, name: str) -> AuthState:
 
 
 def read_unknown_auth(actor: Actor, name: str) -> None:
-    """Read the users if the panel does not know them, unless that takes long."""
-    if last_known_auth(name) is None:
-        with suppress(ConflictError, LimitError):
+    """Try briefly to read the users, if they are unknown and authentication is on.
+
+    It does nothing in a transaction, which would hide the request from the worker.
+    """
+    if connection.in_atomic_block or last_known_auth(name):
+        return
+    with suppress(PanelError):
+        if is_auth_enabled(name):
             read_auth(actor, name, briefly=True)
 
 

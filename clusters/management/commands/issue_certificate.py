@@ -11,6 +11,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions import Actor
+from clusters.actions.authentication import read_unknown_auth
 from clusters.actions.tls.client_certificates import (
     issue_certificate,
     revoke_certificate,
@@ -63,6 +64,8 @@ class Command(PanelCommand):
         if args.json and not args.to:
             self.print_json(asdict(_issue(self.actor, args)))
             return ExitCode.DONE
+        if not self.terminal.has_token:  # in the transaction, the action cannot
+            read_unknown_auth(self.actor, args.name)
         # Locally, no certificate is recorded without its files. A transaction must not
         # wait for a remote client, because it blocks every other writer.
         with nullcontext() if self.terminal.has_token else transaction.atomic():
