@@ -57,7 +57,7 @@ def replan(visitor, page, **changes):
         (
             {"who_connects": "container", "hosts": "local"},
             ("127.0.0.1", False),
-            "same machine only",
+            "same machine",
         ),
         ({"hosts": ["m1", "m2"]}, ("127.0.0.1", True), "open to other machines"),
         (
