@@ -248,3 +248,13 @@ def test_an_external_cluster_is_not_searched_for_applications(manage, db):
     given.external({})
     done = manage("show_cluster", "external", "--application=app")
     assert "is an external cluster" in done.err
+
+
+def test_the_result_of_a_create_has_the_endpoints_for_containers(visitor, docker):
+    builders.cluster_row("demo")
+    created = builders.operation_row("demo", state="succeeded")
+
+    root = visitor.get(f"/operations/{created.pk}/").root
+
+    assert root.id("new-endpoints").text == LOOPBACK
+    assert root.id("new-container-endpoints").text.replace("http://", "") == NAMES
