@@ -37,7 +37,10 @@ from clusters.core.text import Text, say
 _OBJECT = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,127}")
 
 # Those of every machine. They can be bound, but accept no connection.
-_BROADCAST_ADDRESSES = frozenset({"127.255.255.255", "255.255.255.255"})
+_BROADCAST_ADDRESSES = {
+    str(ipaddress.ip_network(network).broadcast_address)
+    for network in ("127.0.0.0/8", "0.0.0.0/0")
+}
 
 
 def placement_problems(

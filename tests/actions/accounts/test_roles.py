@@ -121,7 +121,7 @@ HELPERS = {
     *("preview_listed_recovery", "read_in_place", "read_past_in_place"),
     # These only read, and check the role.
     *("count_keys_now", "count_selected_keys", "find_last_delete", "list_past_deletes"),
-    *("preview_past_in_place", "preview_undo", "read_undo"),
+    *("preview_past_in_place", "preview_undo", "read_undo", "read_unknown_auth"),
     "LogReader",  # checks the role; see tests/api/test_logs.py
     "MAX_CURSOR_LENGTH",
     "MAX_FREE_SPACE_DAYS",

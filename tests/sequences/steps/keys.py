@@ -90,7 +90,9 @@ def roll_forward(world: World, _: str) -> None:
     until(lambda: len(_ranges(world)) > count)
     world.await_idle()
     rewind(world, "log")
-    _send(world, "PATCH", schedule, {"continuous": False, "hours": before})
+    # If an hour began meanwhile, retention now drops a scheduled snapshot.
+    rule = {"continuous": False, "hours": before, "accept": ["snapshots_go"]}
+    _send(world, "PATCH", schedule, rule)
 
 
 def _ranges(world: World) -> list[Any]:
