@@ -122,6 +122,7 @@ HELPERS = {
     # These only read, and check the role.
     *("count_keys_now", "count_selected_keys", "find_last_delete", "list_past_deletes"),
     *("preview_past_in_place", "preview_undo", "read_undo", "read_unknown_auth"),
+    "read_client_example",
     "LogReader",  # checks the role; see tests/api/test_logs.py
     "MAX_CURSOR_LENGTH",
     "MAX_FREE_SPACE_DAYS",
