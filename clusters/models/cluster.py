@@ -113,6 +113,12 @@ class Cluster(models.Model):
             "The panel only monitors this cluster: it restarts and repairs nothing."
         ),
     )
+    is_protected = models.BooleanField(
+        _("protected"),
+        default=False,
+        db_default=False,
+        help_text=_("The cluster cannot be deleted or disconnected."),
+    )
     created_by = models.ForeignKey(
         django_settings.AUTH_USER_MODEL,
         null=True,

@@ -25,6 +25,7 @@ from clusters.core.operations.kinds import (
 from clusters.core.plan import PLAN_VERSION, StepKind
 from clusters.models.cluster import Cluster
 from clusters.models.panel_state import require_active_panel
+from clusters.models.protection import require_unprotected
 from clusters.models.takeovers import require_not_taken_over
 
 
@@ -386,6 +387,8 @@ class Operation(models.Model):
         if kind != OperationKind.DISCONNECT:
             require_not_taken_over(name)
         with transaction.atomic():
+            if OPERATIONS[kind].removes:
+                require_unprotected(name)
             return cls.objects.create(
                 kind=kind,
                 cluster=cluster,

@@ -48,6 +48,7 @@ from clusters.models import (
 )
 from clusters.models.authorities import create_authority
 from clusters.models.operation import OperationKind
+from clusters.models.protection import require_unprotected
 from clusters.models.takeovers import find_new_manager
 from clusters.models.unused_authorities import restore_revocations
 from clusters.queries.discovery.resources import discovery_resources
@@ -178,6 +179,7 @@ def delete_cluster(
 
 def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Operation:
     cluster = find_cluster(request["name"])
+    require_unprotected(cluster.name)
     require_generation(cluster, generation)
     if not cluster.is_managed:  # connected since the request began
         raise concurrent_change_error(cluster.name)
