@@ -58,6 +58,8 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "resize": Verb("resize_cluster"),
         "spread": Verb("spread_cluster"),
         "restart": Verb("restart_cluster"),
+        "stop": Verb("stop_cluster"),
+        "start": Verb("start_cluster"),
         "upgrade": Verb("upgrade_cluster"),
         "restore": Verb("restore_cluster"),
         "undo-restore": Verb("undo_restore"),

@@ -257,6 +257,12 @@ class ClusterSpec:
         return tuple(known[name] for name in self.named if name in known)
 
     @property
+    def is_stopped(self) -> bool:
+        """Return whether users have stopped all voters, together or one by one."""
+        voters = [m for m in self.voters if m.counts and not m.waits_to_join]
+        return bool(voters) and all(member.is_stopped for member in voters)
+
+    @property
     def proxies(self) -> tuple[MemberSpec, ...]:
         return tuple(m for m in self.members if m.role == Role.PROXY)
 

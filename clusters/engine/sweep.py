@@ -290,6 +290,8 @@ def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
     if is_watched_only or lacks_keys or Observation.outdated(cluster):
         return False
     spec = cluster.to_spec()
+    if spec.is_stopped:
+        return False
     if names := _find_members_to_restart(cluster, spec, observed):
         reason = say("A member of {name} stopped. Its data is intact.", name=spec.name)
         return _start_repair(

@@ -17,7 +17,12 @@ from clusters.queries.health.summaries import READ_ONLY, HealthSummaryView
 from clusters.queries.operations.progress import OperationRow
 
 SHORT_ID = 8
-OK_STATES = (ClusterState.HEALTHY, ClusterState.CREATING, ClusterState.DELETING)
+OK_STATES = (
+    ClusterState.HEALTHY,
+    ClusterState.CREATING,
+    ClusterState.DELETING,
+    ClusterState.STOPPED,
+)
 _WORST_FIRST = (
     ClusterState.NO_QUORUM,
     ClusterState.UNREACHABLE,
@@ -25,6 +30,7 @@ _WORST_FIRST = (
     ClusterState.UNKNOWN,
     ClusterState.DELETING,
     ClusterState.CREATING,
+    ClusterState.STOPPED,
     ClusterState.HEALTHY,
 )
 

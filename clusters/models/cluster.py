@@ -6,6 +6,7 @@ from typing import ClassVar
 
 from django.conf import settings as django_settings  # noqa: TID251 (the user model)
 from django.db import models
+from django.db.models.functions import Now
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.discovery_config import DiscoveryConfig
@@ -119,6 +120,12 @@ class Cluster(models.Model):
         db_default=False,
         help_text=_("The cluster cannot be deleted or disconnected."),
     )
+    # While it is stopped: the key of the snapshot that is known to have all its data
+    final_snapshot = models.CharField(
+        max_length=201, default="", db_default="", editable=False
+    )
+    # When it was last started after a stop
+    resumed_at = models.DateTimeField(null=True, editable=False)
     created_by = models.ForeignKey(
         django_settings.AUTH_USER_MODEL,
         null=True,
@@ -166,6 +173,11 @@ class Cluster(models.Model):
     def is_managed(self) -> bool:
         """Return False for an external cluster, whose settings are in `external`."""
         return HostKind(self.host_kind).capabilities.managed
+
+    def note_start(self) -> None:
+        """Record that a stopped cluster is about to accept writes again."""
+        rows = Cluster.objects.filter(pk=self.pk)
+        rows.update(final_snapshot="", resumed_at=Now())
 
     @property
     def owner_label(self) -> str:

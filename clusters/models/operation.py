@@ -68,6 +68,8 @@ class OperationKind(models.TextChoices):
     STOP = "stop", _("stop a member")
     START = "start", _("start a member")
     RESTART = "restart", _("restart members")
+    STOP_CLUSTER = "stop_cluster", _("stop the cluster")
+    START_CLUSTER = "start_cluster", _("start the cluster")
     CONFIGURE = "configure", _("change options")
     BIND = "bind", _("change the bind address")
     UPGRADE = "upgrade", _("upgrade")

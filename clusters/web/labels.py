@@ -39,6 +39,7 @@ CLUSTER: Mapping[str, StateStyle] = {
     ClusterState.UNREACHABLE: StateStyle(_("unreachable"), "bad", "cross"),
     ClusterState.CREATING: StateStyle(_("being created"), "busy", "turning"),
     ClusterState.DELETING: StateStyle(_("being deleted"), "busy", "turning"),
+    ClusterState.STOPPED: StateStyle(_("stopped"), "idle", "minus"),
     ClusterState.UNKNOWN: StateStyle(_("unknown"), "idle", "question"),
 }
 

@@ -208,13 +208,19 @@ def _change(
         require_generation(cluster, generation)
         require_current_definition(cluster, change_request.kind)
         found = member_change(cluster.name, change_request)
-        require_accepted(
-            actor, with_advice(cluster.name, found.problems), request["accept"]
-        )
-        require_previewed_plan(found.fingerprint, previewed)
         # A member that was given by its ID may be confirmed by that ID.
         is_same = found.word == found.member and confirm == change_request.member
-        _require_confirmation(found, found.word if is_same else confirm)
+        unconfirmed = _confirmation_problems(found, found.word if is_same else confirm)
+        try:
+            problems = with_advice(cluster.name, found.problems)
+            require_accepted(actor, problems, request["accept"])
+        except SpecError as error:  # one refusal names all that the request lacks
+            if all(problem.can_accept for problem in error.problems):
+                raise SpecError([*error.problems, *unconfirmed]) from None
+            raise
+        require_previewed_plan(found.fingerprint, previewed)
+        if unconfirmed:
+            raise SpecError(unconfirmed)
         try:
             with transaction.atomic():
                 operation = start_change(actor, cluster, found, request)
@@ -238,9 +244,8 @@ def start_change(
         actor, OperationKind(found.kind), cluster, request, running, details=details
     )
     _save_new_members(cluster, found.newcomers)
-    if found.kind == OperationKind.START:  # resume automatic restarts for this member
-        rows = Member.objects.filter(cluster=cluster, name=found.member)
-        rows.update(stopped_by="", stopped_at=None)
+    if found.kind in {OperationKind.START, OperationKind.START_CLUSTER}:
+        _resume_repair(cluster, found.member)
     operation.request = {
         **request,
         **found.request,
@@ -249,6 +254,15 @@ def start_change(
     }
     operation.save(update_fields=["request"])
     return operation
+
+
+def _resume_repair(cluster: Cluster, member: str) -> None:
+    """Mark one member, or else all, as meant to run."""
+    if cluster.to_spec().is_stopped:
+        cluster.note_start()
+    rows = Member.objects.filter(cluster=cluster)
+    rows = rows.filter(name=member) if member else rows
+    rows.update(stopped_by="", stopped_at=None)
 
 
 def _describe_move(move: MemberMove) -> LogLine:
@@ -272,11 +286,11 @@ def require_previewed_plan(fingerprint: str, previewed: str) -> None:
         )
 
 
-def _require_confirmation(found: MemberChange, confirm: str) -> None:
+def _confirmation_problems(found: MemberChange, confirm: str) -> list[Problem]:
     if not found.word or confirm == found.word:
-        return
+        return []
     text = say("Type {name} to confirm.", name=found.word)
-    raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
+    return [Problem(field="confirm", code="not_confirmed", text=text)]
 
 
 def _save_new_members(cluster: Cluster, new_members: Collection[MemberSpec]) -> None:

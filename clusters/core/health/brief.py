@@ -6,6 +6,7 @@ from typing import Any
 
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.health.stopped import STILL_RUNNING
 from clusters.core.health.summary import HealthSummary, MemberHealth, find_renumbered
 from clusters.core.text import NOTHING, Text, say
 
@@ -99,8 +100,14 @@ def build_health_brief(
     restarts: bool,
 ) -> HealthBrief:
     """Return the causes, most severe first, and the next step for the first."""
-    if summary.state in {ClusterState.HEALTHY, ClusterState.UNKNOWN}:
+    if summary.state in {
+        ClusterState.HEALTHY,
+        ClusterState.UNKNOWN,
+        ClusterState.STOPPED,
+    }:
         return HealthBrief()
+    if summary.code == STILL_RUNNING:
+        return HealthBrief(cause=summary.what, act=say("Stop the cluster again"))
     briefs = [
         _issue_brief(summary, issues),
         *_down_member_briefs(members, restarts=restarts),

@@ -41,6 +41,7 @@ class ClusterState(StrEnum):
     UNREACHABLE = "unreachable"
     CREATING = "creating"
     DELETING = "deleting"
+    STOPPED = "stopped"
     UNKNOWN = "unknown"
 
 

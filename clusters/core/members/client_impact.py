@@ -134,7 +134,7 @@ def _switching_notes(
 
 def _stop_notes(before: ClusterSpec, after: ClusterSpec) -> Iterator[Text]:
     running = {member.name for member in before.peers if not member.is_stopped}
-    for member in after.peers:
+    for member in () if after.is_stopped else after.peers:
         if member.is_stopped and member.name in running:
             yield say(
                 "Clients that have only the endpoint of {name} cannot connect until it "

@@ -514,6 +514,48 @@ CLUSTER_ACTIONS = (
         ),
     ),
     ClusterAction(
+        command="stop_cluster",
+        kind="stop_cluster",
+        path="stop/",
+        url_name="cluster_stop",
+        body_name="StopBody",
+        may_need_confirm=True,
+        label=say("Stop the cluster…"),
+        summary=say("Stop all members until you start the cluster again."),
+        details=say(
+            "It takes a snapshot first if it can. A stopped cluster is not repaired "
+            "or reported as an outage."
+        ),
+        examples=("shop --wait", "shop --accept breaks_quorum --confirm shop --wait"),
+        arguments=(_SNAPSHOT,),
+        page=PageText(
+            title=say("Stop {name}?"),
+            description=say(
+                "All members stop and keep their data. They stay stopped, also after "
+                "a reboot, and raise no outage alert."
+            ),
+            button=say("Stop {name}"),
+            icon="block",
+        ),
+    ),
+    ClusterAction(
+        command="start_cluster",
+        kind="start_cluster",
+        path="start/",
+        url_name="cluster_start",
+        label=say("Start the cluster…"),
+        summary=say("Start all members that are stopped."),
+        details=say("Their certificates are renewed first, if that is due."),
+        examples=("shop --wait",),
+        page=PageText(
+            title=say("Start {name}?"),
+            description=say(
+                "The members start together, with their data and their endpoints."
+            ),
+            button=say("Start {name}"),
+        ),
+    ),
+    ClusterAction(
         command="fix_space",
         kind="fix_space",
         path="fix-space/",

@@ -224,7 +224,7 @@ def restarting_problems(
     if member.name in observed.lost | observed.emptied:
         yield _lost_problem(member)
     elif member.is_stopped or member.waits_to_join:
-        yield from stopping_problems(member, observed)
+        yield _not_running_problem(member)
 
 
 def survivor_warnings(
@@ -249,9 +249,13 @@ def _lost_problem(member: MemberSpec) -> Problem:
 def stopping_problems(
     member: MemberSpec, observed: ObservedMembers
 ) -> Iterator[Problem]:
-    if member.is_stopped or member.name not in observed.running:
-        text = say("{name} is not running.", name=member.name)
-        yield field_problem("member", "member_not_running", text)
+    if member.name not in observed.running:
+        yield _not_running_problem(member)
+
+
+def _not_running_problem(member: MemberSpec) -> Problem:
+    text = say("{name} is not running.", name=member.name)
+    return field_problem("member", "member_not_running", text)
 
 
 def lost_address_problems(

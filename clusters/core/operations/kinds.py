@@ -81,6 +81,7 @@ from clusters.core.plan.space import (
     plan_free_space,
     with_space_options,
 )
+from clusters.core.plan.stop_start import plan_cluster_start, plan_cluster_stop
 from clusters.core.plan.tls import (
     plan_ca_replacement,
     plan_tls_change,
@@ -437,6 +438,29 @@ OPERATIONS: dict[str, OperationRules] = {
         has_data=True,
         can_cancel_once_begun=False,
         progress_message=say("Restarted members: {done} of {total}."),
+        pauses_health_checks=False,
+    ),
+    "stop_cluster": OperationRules(
+        planner=plan_cluster_stop,
+        target=with_stopped,
+        deadline_minutes=150,  # for two snapshots
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Stop {name}", name=name),
+        watch_label=say("Watch the cluster stop"),
+        audit_action="cluster.stop",
+        has_data=True,
+        pauses_health_checks=False,
+    ),
+    "start_cluster": OperationRules(
+        planner=plan_cluster_start,
+        target=with_target_members,
+        deadline_minutes=60,  # for an image pull
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Start {name}", name=name),
+        watch_label=say("Watch the cluster start"),
+        audit_action="cluster.start",
+        has_data=True,
+        can_cancel_once_begun=False,
         pauses_health_checks=False,
     ),
     "configure": OperationRules(

@@ -71,6 +71,8 @@ class StepKind(StrEnum):
     FORGET_CLUSTER = "forget_cluster"
     TAKE_SNAPSHOT = "take_snapshot"
     COPY_FIRST = "copy_first"
+    SAVE_BEFORE_STOP = "save_before_stop"
+    SAVE_AFTER_STOP = "save_after_stop"
     VERIFY_SNAPSHOT = "prove_snapshot"
     PREPARE_RESTORE = "prepare_restore"
     SAVE_PREVIOUS_DATA = "save_earlier_data"

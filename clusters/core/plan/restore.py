@@ -150,7 +150,7 @@ def restore_phases(
     if spec.saves_earlier:
         cause = say("the previous restore kept volumes, but no snapshot")
         yield [_cluster_step(spec, StepKind.SAVE_PREVIOUS_DATA, cause)]
-    yield from _network_phases(spec, observed)
+    yield from network_phases(spec, observed)
     cause = say("holds the snapshot's data")
     restores = [
         member_step(member, StepKind.RESTORE_DATA, cause) for member in spec.voters
@@ -194,7 +194,7 @@ def _cluster_step(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
     return Step(kind=kind, target=spec.name, cause=cause)
 
 
-def _network_phases(
+def network_phases(
     spec: ClusterSpec, observed: ObservedCluster
 ) -> Iterator[list[Step]]:
     """Yield phases that create the cluster's network on engines that lack it."""

@@ -143,6 +143,12 @@ STEPS: dict[str, StepRules] = {
         timeout_seconds=_COPY,
         is_preparation=True,
     ),
+    StepKind.SAVE_BEFORE_STOP: StepRules(
+        say("Take a snapshot of {name} first"),
+        _CHECKS,
+        timeout_seconds=_COPY,
+        is_preparation=True,
+    ),
     StepKind.CREATE_VOLUME: StepRules(
         say("Create storage for {name}"), STORAGE, needs=(*_CHECKED, *_PULLED)
     ),
@@ -389,6 +395,9 @@ STEPS: dict[str, StepRules] = {
             StepKind.REMOVE_DNS,
             StepKind.LEAVE_NETWORK,
         ),
+    ),
+    StepKind.SAVE_AFTER_STOP: StepRules(
+        say("Save the last writes to {name}"), FINAL, timeout_seconds=_COPY
     ),
     StepKind.VERIFY_WRITES: StepRules(say("Check that {name} accepts writes"), FINAL),
     StepKind.PROVE_COPY: StepRules(

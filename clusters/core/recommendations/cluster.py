@@ -142,6 +142,8 @@ def _candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
         yield RecommendedAction(
             offer=ActionKind.RETRY, words=say("Retry the delete"), does=does
         )
+    if situation.spec.is_stopped:
+        yield RecommendedAction(offer=ActionKind.START, words=say("Start the cluster"))
     if situation.code == unknown_cas.CODE:
         yield from _for_unknown_cas(situation)
     yield from external_candidates(situation)

@@ -83,6 +83,8 @@ def _route(kind: ActionKind, action: RecommendedAction) -> tuple[str, str, str]:
         name, command = remedy.kind.value, remedy.commands[0].removeprefix("etcdpanel ")
     elif kind == ActionKind.RESTART and not action.member:
         name, command = "restart_cluster", "cluster restart {name}"
+    elif kind == ActionKind.START and not action.member:
+        name, command = "start_cluster", "cluster start {name}"
     elif kind in _COMMANDS:
         name, command = _COMMANDS[kind]
     else:

@@ -52,11 +52,15 @@ class _Source:
 
 
 def save_most_advanced(
-    job: Job, members: Sequence[MemberSpec], reason: SnapshotReason
+    job: Job,
+    members: Sequence[MemberSpec],
+    reason: SnapshotReason,
+    earlier: Manifest | None = None,
 ) -> Manifest:
     """Save the data of the member with the most up-to-date log; `job.spec` names the
     volumes. A member is passed over only if its data is damaged, or if the others have
-    every acknowledged write too."""
+    every acknowledged write too. An `earlier` snapshot with the same revision is
+    returned instead of a new one, with the volumes' `has_quorum`."""
     cluster = Cluster.objects.get(name=job.spec.name)
     divergent = find_divergent_members(cluster)
     with ThreadPoolExecutor() as threads:
@@ -74,7 +78,7 @@ def save_most_advanced(
         best = sources.pop(0)
         manifest = _build_manifest(job, cluster, best, reason)
         try:
-            return _save(job, best, replace(manifest, has_quorum=has_majority))
+            return _save(job, best, replace(manifest, has_quorum=has_majority), earlier)
         except Unavailable:
             raise
         except BackendError as error:
@@ -108,7 +112,9 @@ def _read_source(job: Job, member: MemberSpec) -> _Source | None:
     return _Source(member, volume, position) if position else None
 
 
-def _save(job: Job, source: _Source, manifest: Manifest) -> Manifest:
+def _save(
+    job: Job, source: _Source, manifest: Manifest, earlier: Manifest | None
+) -> Manifest:
     catalog, driver = job.backends.catalog, job.backends.drivers[source.member.host]
     # The snapshot folder deletes partial files that a killed worker leaves behind.
     # The key still has revision 0, so it is not that of the finished snapshot.
@@ -122,6 +128,8 @@ def _save(job: Job, source: _Source, manifest: Manifest) -> Manifest:
             extracted.database.open("rb") as file,
         ):
             manifest = _with_contents(manifest, extracted)
+            if earlier and earlier.revision == manifest.revision:
+                return replace(earlier, has_quorum=manifest.has_quorum)
             return catalog.save(manifest, stream_as_snapshot(job, file), job.guard)
     finally:
         scratch.unlink(missing_ok=True)

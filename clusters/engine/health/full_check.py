@@ -86,6 +86,7 @@ from clusters.engine.health.member_diagnosis import (
 from clusters.engine.health.peer_connections import read_active_peers, with_logged_peers
 from clusters.engine.health.pool import deactivate
 from clusters.engine.health.results import CheckResult, CheckStart
+from clusters.engine.health.stopped import account_for_stop
 from clusters.engine.health.taken_over import observe_taken_over
 from clusters.engine.health.threads import network_call
 from clusters.engine.health.unresponsive import diagnose_unresponsive_member
@@ -503,6 +504,9 @@ def _build_result(
     summary = summarize_health(
         members, found, restarts=restarts, is_published=spec.is_published
     )
+    summary, stop_warnings = account_for_stop(
+        summary, spec, check.members, members, observed, check.start.time
+    )
     if summary.state == ClusterState.HEALTHY:
         zones = {row.host.name: row.host.zone for row in check.members}
         summary = replace(summary, why=describe_host_losses(spec, zones))
@@ -527,7 +531,10 @@ def _build_result(
         **link_facts(links, check.start.previous),
         "host_warnings": [
             warning.as_json()
-            for warning in find_host_warnings(spec, observed, verified.reports)
+            for warning in (
+                *stop_warnings,
+                *find_host_warnings(spec, observed, verified.reports),
+            )
         ],
         "corrupt": corrupt_members(spec, verified.reports),
         "disk_room": _find_disk_room(spec, observed),

@@ -136,6 +136,8 @@ def _save_definition(
     ]
     if record.kind == StepKind.COMMIT_DATA:
         _save_restored_identity(cluster, spec)
+        if before.is_stopped:
+            cluster.note_start()
         record_unreached(operation)
         can_undo = operation.kind == OperationKind.RESTORE
         previous = {

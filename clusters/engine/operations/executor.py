@@ -45,6 +45,7 @@ from clusters.engine.steps import (
     snapshots,
     space,
     stop,
+    stop_snapshots,
     tls_changes,
     versions,
     volumes,
@@ -84,6 +85,8 @@ HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.VERIFY_WRITES: writes.VerifyWrites(),
     StepKind.TAKE_SNAPSHOT: snapshots.TakeSnapshot(),
     StepKind.COPY_FIRST: snapshots.TakeSafetySnapshot(),
+    StepKind.SAVE_BEFORE_STOP: stop_snapshots.SaveBeforeStop(),
+    StepKind.SAVE_AFTER_STOP: stop_snapshots.SaveAfterStop(),
     StepKind.SAVE_HISTORY: rewind.SaveHistory(),
     StepKind.REWIND_SNAPSHOT: rewind.RewindSnapshot(),
     StepKind.VERIFY_SNAPSHOT: restore.VerifySnapshot(),
@@ -93,7 +96,9 @@ HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.COMPARE_BACKUP: drill.CompareBackup(),
     StepKind.PREPARE_RESTORE: restore.PrepareRestore(),
     StepKind.SAVE_PREVIOUS_DATA: pre_restore_snapshots.SavePreviousData(),
-    StepKind.SAVE_RUNNING_DATA: pre_restore_snapshots.SaveRunningData(),
+    StepKind.SAVE_RUNNING_DATA: pre_restore_snapshots.SaveRunningData(
+        reads_volumes=False
+    ),
     StepKind.TAKE_OFFLINE_SNAPSHOT: pre_restore_snapshots.SaveOfflineSnapshot(),
     StepKind.RESTORE_DATA: restore.RestoreData(),
     StepKind.COMMIT_DATA: restore.CommitRestore(),

@@ -71,6 +71,7 @@ from clusters.engine.operations.restore_rollback import (
     commit_if_started,
     may_have_served,
 )
+from clusters.engine.operations.stop_report import describe_stop_or_start
 from clusters.engine.operations.upgrade_rollback import (
     has_bare_quorum_changed,
     is_upgrade_irreversible,
@@ -271,6 +272,7 @@ def _build_end_entry(
             describe_result(row.kind, row.request)
             or _advise_spread(row)
             or _describe_access(row)
+            or describe_stop_or_start(row)
             or row.rules.success
             or _describe_key_restore(row)
             or summarize_repair(row)

@@ -87,7 +87,7 @@ class _SaveVolumes(StepHandler):
 
     def observe(self, job: Job) -> Manifest | None:
         return job.backends.catalog.find_by_operation(
-            _with_step_tag(job).operation, job.spec.name
+            with_step_tag(job).operation, job.spec.name
         )
 
     def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
@@ -136,7 +136,7 @@ class SaveOfflineSnapshot(_SaveVolumes):
         )
         running = get_saved_snapshot(job, StepKind.SAVE_RUNNING_DATA)
         try:
-            saved = save_most_advanced(_with_step_tag(old), members, reason)
+            saved = save_most_advanced(with_step_tag(old), members, reason)
         except BackendError as error:
             has_fallback = (
                 error.code == NOTHING_LEFT and _find_fallback_snapshot(job) is not None
@@ -159,7 +159,7 @@ class SavePreviousData(_SaveVolumes):
             text = say("{name} has no restore to undo.", name=job.spec.name)
             raise BackendError(text, code="nothing_to_undo")
         spec = ClusterSpec.from_json(stored["spec"])
-        previous = replace(_with_step_tag(job), spec=spec, images={})
+        previous = replace(with_step_tag(job), spec=spec, images={})
         members = [member for member in spec.voters if _is_reachable(job, member)]
         try:
             save_most_advanced(previous, members, SnapshotReason.BEFORE_RESTORE)
@@ -209,7 +209,7 @@ def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
     return folder.manifest(rival.source.key) if lacks_writes else None
 
 
-def _with_step_tag(job: Job) -> Job:
+def with_step_tag(job: Job) -> Job:
     """Add the step to the operation ID, since one operation saves several snapshots."""
     return replace(job, operation=f"{job.operation}/{job.step.kind}")
 

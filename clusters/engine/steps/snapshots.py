@@ -37,6 +37,7 @@ from clusters.engine.backups.member_hashes import (
     find_other_revisions,
     has_majority,
 )
+from clusters.engine.backups.offline_snapshots import save_most_advanced
 from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.job import Job
 from clusters.engine.steps import external_snapshots as external
@@ -49,11 +50,10 @@ from clusters.models import (
     Observation,
     Operation,
     RevisionTime,
+    Snapshot,
 )
 from clusters.models.operation import AFTER_WRITES, OperationKind, Via
 
-# Steps of earlier releases stored this message, so it stays in the catalog.
-_SKIPPED = say("no snapshot could be taken: {why}")
 _FAILED = "failed"
 _REASONS: dict[str, SnapshotReason] = {
     OperationKind.DELETE: SnapshotReason.BEFORE_DELETE,
@@ -83,6 +83,10 @@ class SnapshotState:
 
 class TakeSnapshot(StepHandler):
     """Save one member's data to the snapshot folder, checked and with a manifest."""
+
+    def __init__(self, *, reads_volumes: bool = True) -> None:
+        """With `reads_volumes`, it takes a stopped cluster's data from its volumes."""
+        self._reads_volumes = reads_volumes
 
     def observe(self, job: Job) -> SnapshotState:
         catalog = job.backends.catalog
@@ -119,6 +123,8 @@ class TakeSnapshot(StepHandler):
             )
         if observed.source is None and not job.spec.is_managed:
             raise external.explain_no_source(job.spec, observed.reports)
+        if observed.source is None and self._is_offline(job):
+            return find_room_failure(job, _reason(job))
         if observed.source is None:
             return Failed(
                 code="no_member",
@@ -142,6 +148,8 @@ class TakeSnapshot(StepHandler):
 
     def apply(self, job: Job, observed: SnapshotState) -> None:
         if observed.source is None:
+            if self._is_offline(job):
+                save_stopped_cluster(job, _reason(job))
             return
         try:
             with external.explaining_refusals(job.spec):
@@ -152,9 +160,38 @@ class TakeSnapshot(StepHandler):
             )
             raise
 
+    def _is_offline(self, job: Job) -> bool:
+        return self._reads_volumes and job.spec.is_stopped
+
 
 class TakeSafetySnapshot(TakeSnapshot):
     """Take the safety snapshot before a change; a failure blocks the change."""
+
+
+def save_stopped_cluster(
+    job: Job, reason: SnapshotReason, earlier: Manifest | None = None
+) -> Manifest:
+    """Take a snapshot from the volumes, and record it if it has all the data."""
+    drivers = job.backends.drivers
+    members = [m for m in job.spec.voters if drivers[m.host].facts().usable]
+    saved = save_most_advanced(job, members, reason, earlier)
+    if saved.has_quorum and reason != SnapshotReason.ANALYSIS:
+        job.guard()
+        Cluster.objects.filter(name=job.spec.name).update(final_snapshot=saved.key)
+    return saved
+
+
+def find_room_failure(job: Job, reason: SnapshotReason) -> Failed | None:
+    """Check the room for a stopped cluster's data, by its newest snapshot's size."""
+    catalog = job.backends.catalog
+    own = Snapshot.taken.filter(cluster_uuid=catalog.cluster_uuid(job.spec.name))
+    size = newest.manifest["size"] if (newest := own.first()) else 0
+    capacity = catalog.available_bytes(job.spec.name, reason)
+    if capacity < max(size, 1) and reason not in _UNCAPPED:
+        return cap_reached_failure(size, max(capacity, 0))
+    needed = 2 * size + DISK_NEEDED  # the database is extracted first
+    free = catalog.make_room(needed)
+    return disk_full_failure(needed, free) if free < needed else None
 
 
 def _read_watermark(name: str) -> RevisionWatermark:

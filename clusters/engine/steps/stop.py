@@ -34,6 +34,16 @@ class StopMember(StepHandler):
         return StopState(instance=instance, awaited=awaited)
 
     def evaluate(self, job: Job, observed: StopState) -> Outcome | None:
+        instance = observed.instance
+        # A unit that has exited by itself is still enabled, and would start at boot.
+        if job.member.is_stopped and instance is not None and job.owns(instance):
+            return _wait_for_others(observed)
+        return self.verify(job, observed)
+
+    def verify(self, job: Job, observed: StopState) -> Outcome | None:
+        stopped = Done(message=say("{name} is stopped", name=job.member.name))
+        if observed.instance is None and job.member.is_stopped:
+            return stopped
         if (failure := missing_instance_failure(job, observed.instance)) is not None:
             return failure
         instance = observed.instance
@@ -41,23 +51,25 @@ class StopMember(StepHandler):
             RunState.EXITED,
             RunState.CREATED,
         }:
-            return Done(message=say("{name} is stopped", name=job.member.name))
-        if observed.awaited:
-            names = ", ".join(observed.awaited)
-            reason = say(
-                "{names} must be serving before this member stops", names=names
-            )
-            return NotYet(why=reason, retry_in=POLL_SECONDS)
-        return None
+            return stopped
+        return _wait_for_others(observed)
 
     def apply(self, job: Job, observed: StopState) -> None:
         if observed.instance is not None and job.owns(observed.instance):
             job.driver.stop_instance(observed.instance.id)
 
 
+def _wait_for_others(observed: StopState) -> NotYet | None:
+    if not observed.awaited:
+        return None
+    names = ", ".join(observed.awaited)
+    reason = say("{names} must be serving before this member stops", names=names)
+    return NotYet(why=reason, retry_in=POLL_SECONDS)
+
+
 def _find_awaited_members(job: Job) -> Iterator[str]:
     """Yield down members that were restarted earlier or that the quorum needs."""
-    if job.accepted & {BREAKS_QUORUM, NO_QUORUM.code}:
+    if job.spec.is_stopped or job.accepted & {BREAKS_QUORUM, NO_QUORUM.code}:
         return
     reports = probe_members(job.spec, job.backends)
     if job.member.name in job.spec.absent and not reports[job.member.name].serves:

@@ -62,6 +62,7 @@ STATES = (
     ClusterState.UNKNOWN,
     ClusterState.DELETING,
     ClusterState.CREATING,
+    ClusterState.STOPPED,
     ClusterState.HEALTHY,
 )
 UNHEALTHY_STATES = (

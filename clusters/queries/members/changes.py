@@ -14,6 +14,7 @@ from clusters.core.health.absence import is_absent
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.lost_data import DATA_REMOVED, is_lost
 from clusters.core.health.status import MemberStatus
+from clusters.core.health.stopped import stopped_problem
 from clusters.core.hosts.container_settings import SETTINGS, with_settings
 from clusters.core.members.allocation import allocate_members
 from clusters.core.members.client_impact import ClientImpact, find_client_impact
@@ -73,6 +74,7 @@ from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.members.moves import MemberMove, build_move_request, move_fields
 from clusters.queries.members.replace import assumed_state, hosts_without_release
 from clusters.queries.members.space import build_space_request, with_recommended_options
+from clusters.queries.members.stop_start import build_start_request, build_stop_request
 from clusters.queries.members.tls_changes import build_stage_request
 from clusters.queries.members.upgrades import ReleaseStepView, release_path
 from clusters.queries.members.validation import (
@@ -95,11 +97,18 @@ _MEMBERSHIP_KINDS = {
 _RELEASE_KINDS = {OperationKind.UPGRADE, OperationKind.DOWNGRADE}
 TLS_KINDS = frozenset(map(OperationKind, Stage))
 _PROCESS_KINDS = {OperationKind.START, OperationKind.STOP, OperationKind.RESTART}
-_NEEDS_NO_QUORUM = {OperationKind.START, OperationKind.REPLACE_CA}
+_NEEDS_NO_QUORUM = {
+    OperationKind.START,
+    OperationKind.REPLACE_CA,
+    OperationKind.STOP_CLUSTER,
+    OperationKind.START_CLUSTER,
+}
 _REQUEST_BUILDERS = {
     OperationKind.MOVE: build_move_request,
     OperationKind.FIX_SPACE: build_space_request,
     OperationKind.BIND: build_bind_request,
+    OperationKind.STOP_CLUSTER: build_stop_request,
+    OperationKind.START_CLUSTER: build_start_request,
     **dict.fromkeys(TLS_KINDS, build_stage_request),
 }
 # With fewer members, a single failed disk can lose the data.
@@ -197,7 +206,7 @@ def member_change(
         has_authentication=bool(notes & {IssueCode.AUTH_ON, IssueCode.LOGGED_IN}),
         needs_credentials=IssueCode.AUTH_ON in notes,
     )
-    problems = tuple(VALIDATORS[change_request.kind](context))
+    problems = _validate(context)
     is_planned = all(problem.can_accept for problem in problems)
     new, request = _build_request(context) if is_planned else ((), _EMPTY_REQUEST)
     target = replace(spec, members=(*spec.members, *new))
@@ -252,6 +261,14 @@ def member_change(
     return _with_own_fields(change, context, is_planned=is_planned)
 
 
+def _validate(context: ChangeContext) -> tuple[Problem, ...]:
+    spec, kind = context.spec, context.change_request.kind
+    needs_members = kind not in {*_NEEDS_NO_QUORUM, OperationKind.STOP}
+    if needs_members and spec.is_stopped and not context.observed.serving:
+        return (stopped_problem(spec.name),)
+    return tuple(VALIDATORS[kind](context))
+
+
 def _with_own_fields(
     change: MemberChange, context: ChangeContext, *, is_planned: bool
 ) -> MemberChange:
@@ -270,7 +287,14 @@ def _quorum_problems(
     """A restart may be the only cure for members that shut the panel out."""
     kind, member = context.change_request.kind, context.change_request.member
     is_single = kind == OperationKind.RESTART and member
-    if (
+    if kind == OperationKind.STOP and not tolerance.now.has_quorum:
+        text = say(
+            "The panel sees too few members serving. If they still serve clients, "
+            "stopping {name} may end their quorum.",
+            name=member,
+        )
+        yield Problem(field="members", code=BREAKS_QUORUM, text=text, can_accept=True)
+    elif (
         is_single
         and not tolerance.now.has_quorum
         and member not in context.observed.serving
@@ -290,8 +314,8 @@ def _needs_quorum(context: ChangeContext, names: Collection[str]) -> bool:
     kind = context.change_request.kind
     if kind in _PROCESS_KINDS and context.observed.absent.issuperset(names):
         return False
-    # Without a quorum, restarting one member that does not serve interrupts nothing.
-    is_single = kind == OperationKind.RESTART and bool(context.change_request.member)
+    # Without a quorum, stopping one member that does not serve interrupts nothing.
+    is_single = kind in _PROCESS_KINDS and bool(context.change_request.member)
     return kind not in _NEEDS_NO_QUORUM and not (
         is_single and is_quorum_lost(context.spec, context.observed)
     )

@@ -44,6 +44,10 @@ from clusters.queries.members.bind_address import validate_bind_address
 from clusters.queries.members.change_requests import ChangeContext
 from clusters.queries.members.moves import validate_move
 from clusters.queries.members.space import validate_space_fix
+from clusters.queries.members.stop_start import (
+    validate_cluster_start,
+    validate_cluster_stop,
+)
 from clusters.queries.members.tls_changes import validate_stage
 
 
@@ -221,6 +225,8 @@ VALIDATORS: Mapping[OperationKind, Callable[[ChangeContext], Iterator[Problem]]]
     OperationKind.STOP: _validate_stop,
     OperationKind.START: _validate_start,
     OperationKind.RESTART: _validate_restart,
+    OperationKind.STOP_CLUSTER: validate_cluster_stop,
+    OperationKind.START_CLUSTER: validate_cluster_start,
     OperationKind.CONFIGURE: _validate_configure,
     OperationKind.BIND: validate_bind_address,
     OperationKind.UPGRADE: _validate_upgrade,

@@ -77,6 +77,8 @@ class Guards:
             member=action.member,
             at_once=kind == ActionKind.REPLACE_CA,
         )
+        if kind == ActionKind.START and not action.member:
+            request = ChangeRequest(kind=OperationKind.START_CLUSTER)
         if remedy := action.remedy:
             operation = OperationKind(ACTION_BY_COMMAND[remedy.kind].kind)
             request = ChangeRequest(kind=operation, **remedy_arguments(remedy))

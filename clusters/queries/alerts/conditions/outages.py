@@ -61,7 +61,7 @@ def find_outages(context: Context) -> None:
     isolated(load_space_facts, full)  # at once
     unchecked = []
     for cluster in clusters:
-        if cluster.is_busy:
+        if cluster.is_busy or cluster.state == ClusterState.STOPPED:
             context.findings.mark(Absence.SUPPRESSED, cluster.scope, *_CLUSTER_RULES)
         elif not cluster.is_fresh:
             context.findings.mark(Absence.UNKNOWN, cluster.scope, *_CLUSTER_RULES)

@@ -1,0 +1,89 @@
+"""The health of a cluster whose members were stopped on request."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from clusters.core.cluster_finding import Finding, build_warning
+from clusters.core.errors import Problem
+from clusters.core.health.lost_data import is_lost
+from clusters.core.health.status import ClusterState
+from clusters.core.health.summary import HealthSummary, MemberHealth
+from clusters.core.text import Text, say
+
+CODE = "cluster_stopped"
+STILL_RUNNING, DATA_LOST = "stopped_member_runs", "stopped_member_lost"
+BEING_STOPPED = say("The cluster is being stopped.")
+BEING_STARTED = say("The cluster is being started.")
+IS_STOPPED = say("The cluster is stopped.")
+
+
+def start_advice(name: str) -> Text:
+    return say("Start it first ({command}).", command=f"etcdpanel cluster start {name}")
+
+
+def stopped_problem(name: str, field: str = "members") -> Problem:
+    """Return the refusal of a request that needs running members."""
+    text = say("{first} {then}", first=IS_STOPPED, then=start_advice(name))
+    return Problem(field=field, code=CODE, text=text)
+
+
+def summarize_stopped(who: str, when: str) -> HealthSummary:
+    why = say(
+        "Stopped by {who} ({when} UTC). Its data is kept, and it stays stopped until a "
+        "user starts it.",
+        who=who,
+        when=when,
+    )
+    return HealthSummary(state=ClusterState.STOPPED, what=IS_STOPPED, why=why)
+
+
+def with_running_members(
+    summary: HealthSummary, name: str, running: Sequence[str]
+) -> HealthSummary:
+    """Correct the summary of a stopped cluster whose members run nevertheless."""
+    is_healthy = summary.state == ClusterState.HEALTHY
+    warning = _still_running(name, running)
+    state = ClusterState.DEGRADED if is_healthy else summary.state
+    if summary.commands:  # a threat to the data comes first
+        return summary
+    return replace(
+        summary,
+        state=state,
+        what=warning.summary,
+        do=warning.advice,
+        code=STILL_RUNNING,
+    )
+
+
+def find_stop_warnings(
+    name: str, members: Sequence[MemberHealth], running: Sequence[str]
+) -> Iterator[Finding]:
+    """Yield what is wrong with a stopped cluster, which raises no outage alert."""
+    if running:
+        yield _still_running(name, running)
+    if lost := [m.name for m in members if is_lost(m.status, m.cause)]:
+        yield build_warning(
+            code=DATA_LOST,
+            label=say("data lost"),
+            what=say("The data of {names} is gone.", names=", ".join(lost)),
+            do=say(
+                "Start the cluster, then replace these members. If too few have "
+                "their data, recover the cluster."
+            ),
+        )
+
+
+def _still_running(name: str, running: Sequence[str]) -> Finding:
+    return build_warning(
+        code=STILL_RUNNING,
+        label=say("not stopped"),
+        what=say(
+            "The cluster was stopped, but these members run: {names}.",
+            names=", ".join(running),
+        ),
+        do=say(
+            "Stop it again ({stop}), or start it ({start}).",
+            stop=f"etcdpanel cluster stop {name}",
+            start=f"etcdpanel cluster start {name}",
+        ),
+    )

@@ -1,0 +1,63 @@
+"""Tell a cluster that was stopped on request from one with an outage."""
+
+from collections.abc import Sequence
+from datetime import UTC, datetime
+
+from django.db.models import Q
+
+from clusters.core.cluster_finding import Finding
+from clusters.core.health import stopped
+from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.health.summary import HealthSummary, MemberHealth
+from clusters.core.observed import ObservedCluster
+from clusters.core.plan.lifecycle import is_member_running
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import NOTHING, Text
+from clusters.models import Member, Operation
+from clusters.models.operation import ACTIVE_STATES, OperationKind
+
+_CHANGES = {
+    OperationKind.STOP_CLUSTER.value: stopped.BEING_STOPPED,
+    OperationKind.START_CLUSTER.value: stopped.BEING_STARTED,
+}
+
+
+def account_for_stop(  # noqa: PLR0913, PLR0917
+    summary: HealthSummary,
+    spec: ClusterSpec,
+    rows: Sequence[Member],
+    members: Sequence[MemberHealth],
+    observed: ObservedCluster,
+    began_at: float,
+) -> tuple[HealthSummary, list[Finding]]:
+    """Return the summary and more warnings, for a check that began at that time."""
+    if not spec.is_stopped:
+        is_down = not all(member.serves for member in members)
+        if is_down and (what := _describe_change(spec, began_at)):
+            return HealthSummary(state=ClusterState.STOPPED, what=what), []
+        return summary, []
+    answering = {m.name for m in members if m.status == MemberStatus.STARTED}
+    running = [
+        m.name
+        for m in spec.peers
+        if m.name in answering or is_member_running(spec, m, observed.hosts[m.host])
+    ]
+    warnings = list(stopped.find_stop_warnings(spec.name, members, running))
+    if running:
+        return stopped.with_running_members(summary, spec.name, running), warnings
+    when, who = max((row.stopped_at, row.stopped_by) for row in rows if row.stopped_at)
+    return stopped.summarize_stopped(who, f"{when:%Y-%m-%d %H:%M}"), warnings
+
+
+def _describe_change(spec: ClusterSpec, began_at: float) -> Text:
+    """Describe a stop or a start that was in progress during the check."""
+    since = datetime.fromtimestamp(began_at, UTC)
+    rows = Operation.objects.filter(
+        Q(state__in=ACTIVE_STATES) | Q(finished_at__gt=since),
+        cluster_name=spec.name,
+        kind__in=_CHANGES,
+    )
+    for kind, has_begun in rows.values_list("kind", "touched")[:1]:
+        if has_begun or kind == OperationKind.START_CLUSTER:
+            return _CHANGES[kind]
+    return NOTHING
