@@ -287,10 +287,12 @@ def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
         are_keys_lost(cluster) or Observation.has_unknown_cas(cluster)
     )
     is_watched_only |= bool(cluster.taken_over_by)
-    if is_watched_only or lacks_keys or Observation.outdated(cluster):
-        return False
-    spec = cluster.to_spec()
-    if spec.is_stopped:
+    if (
+        is_watched_only
+        or lacks_keys
+        or Observation.outdated(cluster)
+        or (spec := cluster.to_spec()).is_stopped
+    ):
         return False
     if names := _find_members_to_restart(cluster, spec, observed):
         reason = say("A member of {name} stopped. Its data is intact.", name=spec.name)

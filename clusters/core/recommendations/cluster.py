@@ -142,8 +142,7 @@ def _candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
         yield RecommendedAction(
             offer=ActionKind.RETRY, words=say("Retry the delete"), does=does
         )
-    if situation.spec.is_stopped:
-        yield RecommendedAction(offer=ActionKind.START, words=say("Start the cluster"))
+    yield from _for_stopped_cluster(situation)
     if situation.code == unknown_cas.CODE:
         yield from _for_unknown_cas(situation)
     yield from external_candidates(situation)
@@ -155,6 +154,11 @@ def _candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
     yield from members
     if situation.commands:
         yield _type_commands(situation)
+
+
+def _for_stopped_cluster(situation: ClusterSituation) -> Iterator[RecommendedAction]:
+    if situation.spec.is_stopped:
+        yield RecommendedAction(offer=ActionKind.START, words=say("Start the cluster"))
 
 
 def _for_unknown_cas(situation: ClusterSituation) -> Iterator[RecommendedAction]:

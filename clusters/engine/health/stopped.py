@@ -22,7 +22,7 @@ _CHANGES = {
 }
 
 
-def account_for_stop(  # noqa: PLR0913, PLR0917
+def account_for_stop(
     summary: HealthSummary,
     spec: ClusterSpec,
     rows: Sequence[Member],

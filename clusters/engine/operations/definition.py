@@ -136,8 +136,6 @@ def _save_definition(
     ]
     if record.kind == StepKind.COMMIT_DATA:
         _save_restored_identity(cluster, spec)
-        if before.is_stopped:
-            cluster.note_start()
         record_unreached(operation)
         can_undo = operation.kind == OperationKind.RESTORE
         previous = {
@@ -199,6 +197,7 @@ def _request_base(cluster: Cluster, before: ClusterSpec, after: ClusterSpec) -> 
 
 def _save_restored_identity(cluster: Cluster, after: ClusterSpec) -> None:
     """Store the new identity and drop observations: to etcd it is a new cluster."""
+    cluster.note_start()
     cluster.token, cluster.snapshot = after.token, after.snapshot
     cluster.bind_address = after.bind_address
     cluster.etcd_id = as_hex(after.predicted_cluster_id())

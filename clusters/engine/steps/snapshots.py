@@ -121,16 +121,8 @@ class TakeSnapshot(StepHandler):
                 message=describe_snapshot(observed.taken),
                 result={"key": observed.taken.key},
             )
-        if observed.source is None and not job.spec.is_managed:
-            raise external.explain_no_source(job.spec, observed.reports)
-        if observed.source is None and self._is_offline(job):
-            return find_room_failure(job, _reason(job))
         if observed.source is None:
-            return Failed(
-                code="no_member",
-                why=say("No member of {name} answers.", name=job.spec.name),
-                advice=repair_first(job.spec),
-            )
+            return self._evaluate_without_source(job, observed)
         report = observed.reports[observed.source.name]
         get_error = get_auth_error if job.spec.is_managed else external.get_access_error
         if error := get_error(job.spec, report):
@@ -159,6 +151,19 @@ class TakeSnapshot(StepHandler):
                 {*_get_failed_sources(job), observed.source.name}
             )
             raise
+
+    def _evaluate_without_source(
+        self, job: Job, observed: SnapshotState
+    ) -> Failed | None:
+        if not job.spec.is_managed:
+            raise external.explain_no_source(job.spec, observed.reports)
+        if self._is_offline(job):
+            return find_room_failure(job, _reason(job))
+        return Failed(
+            code="no_member",
+            why=say("No member of {name} answers.", name=job.spec.name),
+            advice=repair_first(job.spec),
+        )
 
     def _is_offline(self, job: Job) -> bool:
         return self._reads_volumes and job.spec.is_stopped
