@@ -175,6 +175,9 @@ def run_locally(rest, folder, program, **variables):
 
 
 def test_output_and_exit_codes_equal_those_of_local_commands(rest, remote, tmp_path):
+    # The first health check confirms the certificate, which changes one output.
+    path = "/clusters/shop/member-certificates/"
+    until(lambda: rest.get(path)["members"][0]["confirmed_at"])
     off = {"ETCDPANEL_FORWARD_COMMANDS": "False"}
     expected = run_locally(rest, tmp_path, LOCAL_RUNS, **off)
 
