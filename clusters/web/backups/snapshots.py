@@ -27,7 +27,7 @@ from clusters.queries.backups.destinations import (
 from clusters.queries.backups.external import backup_warnings
 from clusters.queries.texts import translate
 from clusters.web.backups.recorded_changes import recent_mass_deletes
-from clusters.web.backups.verdict import judge_backup
+from clusters.web.backups.verdict import find_first_backup_time, judge_backup
 from clusters.web.parameters import text_param
 from clusters.web.responses import get_actor, handle_panel_errors, is_partial_request
 
@@ -61,9 +61,14 @@ def card_context(
             cluster_uuid=cluster, limit=1, with_point_in_time=False
         )[0]
     backup = backups[0] if backups else None
+    first_at = None if rows else find_first_backup_time(page, schedule)
+    is_scheduled = bool(schedule.hours)
     return {
         "backup": backup,
-        "verdict": judge_backup(page, backup, is_scheduled=bool(schedule.hours)),
+        "first_backup_at": first_at,
+        "verdict": ()
+        if first_at
+        else judge_backup(page, backup, is_scheduled=is_scheduled),
         "snapshots": rows,
         "shown_snapshots": [row for row in rows if row not in automatic],
         "automatic_snapshots": automatic,

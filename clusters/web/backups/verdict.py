@@ -5,10 +5,15 @@ from datetime import datetime
 from typing import NamedTuple
 
 from django.urls import reverse
+from django.utils import timezone
 from django.utils.translation import gettext as _
 
-from clusters.queries import ClusterPage, SnapshotRow, destination_list
+from clusters.core.health.status import ClusterState
+from clusters.queries import ClusterPage, ScheduleView, SnapshotRow, destination_list
 from clusters.queries.backups.drill_reports import list_last_drills
+
+# In any other state, no scheduled snapshot can be promised.
+_BACKED_UP = {ClusterState.CREATING, ClusterState.HEALTHY, ClusterState.DEGRADED}
 
 
 class Part(NamedTuple):
@@ -21,10 +26,20 @@ class Part(NamedTuple):
     cure: str = ""
 
 
+def find_first_backup_time(
+    cluster: ClusterPage, schedule: ScheduleView
+) -> datetime | None:
+    """Return when a cluster without snapshots gets one, unless that is in doubt."""
+    due = schedule.next_at
+    if cluster.verdict.state not in _BACKED_UP or not due or due <= timezone.now():
+        return None
+    return None if any(w.code == "backup_failed" for w in cluster.warnings) else due
+
+
 def judge_backup(
     cluster: ClusterPage, backup: SnapshotRow | None, *, is_scheduled: bool
 ) -> list[Part]:
-    """Return the parts after the keys and the age of `backup`, the newest one."""
+    """Return the parts after the age and the keys of `backup`, the newest one."""
     tab, parts = reverse("cluster_backups", args=[cluster.name]), []
     for warning in cluster.warnings:
         if warning.code == "backup_failed":

@@ -1,8 +1,19 @@
 """The verdict on a cluster's backups says only what is known, and links to cures."""
 
+from datetime import timedelta
+
 import pytest
 
-from clusters.models import Place, PlaceCopy, Snapshot, SnapshotSchedule
+from clusters.core.health.status import MemberStatus
+from clusters.core.health.summary import summarize_health
+from clusters.models import (
+    Cluster,
+    Observation,
+    Place,
+    PlaceCopy,
+    Snapshot,
+    SnapshotSchedule,
+)
 from tests import builders
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
@@ -45,3 +56,21 @@ def test_backup_jobs_pass_only_after_a_snapshot(admin_client, docker):
     assert "backup_problem" in unchecked()
     builders.snapshot_row(hours=0)
     assert "backup_problem" not in unchecked()
+
+
+@pytest.mark.parametrize("doubt", ["", "unscheduled", "overdue", "down", "unchecked"])
+def test_a_first_backup_is_announced_only_if_it_will_be_taken(visitor, docker, doubt):
+    cluster = builders.cluster_row("a")
+    if doubt != "unscheduled":
+        SnapshotSchedule.objects.create(cluster=cluster, hours=2)
+    if doubt == "overdue":
+        Cluster.objects.update(created_at=cluster.created_at - timedelta(hours=3))
+    if doubt != "unchecked":
+        serving = 0 if doubt == "down" else 3
+        members = builders.member_states([MemberStatus.STARTED] * 3, serving)
+        summary = summarize_health(members, [], restarts=False)
+        Observation.keep(summary.state, summary.as_json(), cluster=cluster)
+    text = visitor.get("/clusters/a/").root.id("backup-verdict").text
+    due = cluster.created_at + timedelta(hours=2)
+    assert (f"first backup at {due:%Y-%m-%d %H:%M} UTC" in text) == (not doubt)
+    assert ("no backup" in text) == bool(doubt)
