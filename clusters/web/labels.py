@@ -174,18 +174,26 @@ MODE_TITLES: Mapping[str, LazyText] = {
 }
 
 MODE_SENTENCES: Mapping[str, LazyText] = {
-    BootstrapMode.STATIC: _("Each member starts with the full list of members."),
+    BootstrapMode.STATIC: _(
+        "Choose this unless you need another mode. Each member starts with the full "
+        "list of members, so no other service is needed."
+    ),
     BootstrapMode.DISCOVERY_V2: _(
-        "Members register in your own etcd and wait until all have registered."
+        "Choose this for discovery before etcd 3.6, or if your scripts use discovery "
+        "URLs."
     ),
     BootstrapMode.DISCOVERY_PUBLIC: _(
-        "Members register at a public service; the usual one, discovery.etcd.io, is "
-        "often down."
+        "Choose this only if you must use a public service. The usual one, "
+        "discovery.etcd.io, is often down."
     ),
     BootstrapMode.DISCOVERY_V3: _(
-        "Members register in your own etcd, using the protocol added in etcd 3.6."
+        "Choose this if members should find each other by registering in your own "
+        "etcd. Needs etcd 3.6 or newer."
     ),
-    BootstrapMode.DNS_SRV: _("Members find each other by SRV records in a DNS zone."),
+    BootstrapMode.DNS_SRV: _(
+        "Choose this if your addresses are in DNS already, and clients should find "
+        "the members there too."
+    ),
 }
 
 PROTOCOL_SENTENCES: Mapping[str, LazyText] = {

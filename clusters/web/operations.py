@@ -24,7 +24,7 @@ from clusters.web.parameters import (
     return_url,
     text_param,
 )
-from clusters.web.provisioning.prefill import remedy_links
+from clusters.web.provisioning.prefill import new_store_links, remedy_links
 from clusters.web.responses import get_actor, handle_panel_errors, is_partial_request
 from clusters.web.timeline import build_timeline
 
@@ -64,7 +64,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
         "operation": progress,
         "drill": operation_drill(progress),
         "timeline": build_timeline(progress),
-        "ways_out": remedy_links(progress),
+        "ways_out": [*remedy_links(progress), *new_store_links(request, progress)],
         "migration_url": migration_url(request, progress),
         "open_step": _find_open_step(progress),
         **_connect_context(progress),

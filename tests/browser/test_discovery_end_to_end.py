@@ -80,7 +80,7 @@ def put(port, key, value):
 
 def make_store(tab, name, network):
     """Create a v2 store on an existing network through the form; return its port."""
-    page = tab.open("/stores/new/")
+    page = tab.open("/stores/new/?protocol=v2")
     page.fill("#id_name", name)
     page.select_option("#id_host", "docker")
     client, peer = free_port(), free_port()

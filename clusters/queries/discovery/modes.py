@@ -14,6 +14,14 @@ _PROTOCOLS = {
     BootstrapMode.DISCOVERY_V2: "v2",
     BootstrapMode.DISCOVERY_V3: "v3",
 }
+# From the recommended mode to the last resort.
+_ORDER = (
+    BootstrapMode.STATIC,
+    BootstrapMode.DISCOVERY_V3,
+    BootstrapMode.DISCOVERY_V2,
+    BootstrapMode.DNS_SRV,
+    BootstrapMode.DISCOVERY_PUBLIC,
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,7 +56,7 @@ class GridCell:
 def mode_cards(request: ClusterRequest) -> tuple[ModeCard, ...]:
     """Return every mode and whether the requested version supports it."""
     version = Version.parse(resolve_version(request.version))
-    return tuple(_card(mode, request, version) for mode in BootstrapMode)
+    return tuple(_card(mode, request, version) for mode in _ORDER)
 
 
 def mode_grid() -> tuple[GridCell, ...]:

@@ -15,12 +15,18 @@ from clusters.core.provisioning.store_validation import (
     external_store_problems,
     managed_store_problems,
 )
+from clusters.core.request import StoreRequest
 from clusters.queries.hosts.candidates import default_host
 from clusters.queries.provisioning.names import free_store_name, name_problems
 from clusters.web.parameters import text_param
 from clusters.web.provisioning.plan_form import BaseProposal
 from clusters.web.provisioning.settings_summary import summarize_store_settings
 from clusters.web.provisioning.store_forms import MANAGED, StoreForm
+from clusters.web.provisioning.store_links import (
+    CLUSTER_FORM,
+    cluster_form_url,
+    return_from_store,
+)
 from clusters.web.provisioning.version_choices import (
     VersionChoices,
     build_version_choices,
@@ -71,7 +77,7 @@ def preview(request: HttpRequest) -> HttpResponse:
 def _initial_data(params: QueryDict) -> QueryDict:
     data = params.copy()
     data.setdefault("kind", MANAGED)
-    data.setdefault("protocol", StoreProtocol.V2.value)
+    data.setdefault("protocol", StoreProtocol.V3.value)
     data.setdefault("name", free_store_name())
     data.setdefault("host", default_host())
     return data
@@ -112,11 +118,12 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
         return _render_form(request, _evaluate(request.POST), status=INVALID)
     store_request = form.to_request()
     actor = get_actor(request, text_param(request.POST, "key"))
+    operation_id = ""
     try:
         if form.is_external:
             actions.add_external_store(actor, store_request)
-            return redirect("store", name=store_request.name)
-        operation = actions.create_managed_store(actor, store_request)
+        else:
+            operation_id = str(actions.create_managed_store(actor, store_request).pk)
     except SpecError as error:
         return _render_form(request, _reevaluate(request.POST, error), status=INVALID)
     except (ConflictError, IdempotencyError) as error:
@@ -124,7 +131,17 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
         return _render_form(
             request, proposal, status=status, conflict=error_context(error)
         )
-    return redirect("operation", operation_id=operation.pk)
+    return _redirect_after(request, store_request, operation_id)
+
+
+def _redirect_after(
+    request: HttpRequest, store: StoreRequest, operation_id: str
+) -> HttpResponse:
+    if values := request.POST.get(CLUSTER_FORM):
+        return redirect(return_from_store(request, values, operation_id, store))
+    if operation_id:
+        return redirect("operation", operation_id=operation_id)
+    return redirect("store", name=store.name)
 
 
 def _reevaluate(data: QueryDict, error: SpecError) -> StoreProposal:
@@ -142,12 +159,14 @@ def _render_form(
     status: int = 200,
     conflict: dict[str, object] | None = None,
 ) -> HttpResponse:
-    fresh = str(uuid4())
+    fresh, values = str(uuid4()), proposal.form.data.get(CLUSTER_FORM, "")
     context = {
         "proposal": proposal,
         "key": fresh if conflict else request.POST.get("key") or fresh,
         "is_refused": status == INVALID,
         "conflict": conflict,
-        "protocols": [protocol.value for protocol in StoreProtocol],
+        "protocols": [protocol.value for protocol in reversed(StoreProtocol)],
+        CLUSTER_FORM: values,
+        "cluster_form_url": cluster_form_url(values) if values else "",
     }
     return render(request, "stores/form.html", context, status=status)

@@ -7,7 +7,6 @@ from uuid import UUID, uuid4
 
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect, QueryDict
 from django.shortcuts import redirect, render
-from django.urls import reverse
 from django.views.decorators.debug import sensitive_post_parameters
 from django.views.decorators.http import (
     require_http_methods,
@@ -50,6 +49,7 @@ from clusters.web.provisioning.proposals import (
     evaluate_form,
     initial_form_data,
 )
+from clusters.web.provisioning.store_links import return_from_store, store_form_url
 from clusters.web.responses import (
     INVALID,
     error_context,
@@ -69,15 +69,15 @@ def create(request: HttpRequest) -> HttpResponse:
     """Show the form with its plan, or handle the button that was pressed."""
     if request.method != "POST":
         return _render_form(request, evaluate_form(initial_form_data(request.GET)))
-    match request.POST.get("intent"):
-        case "plan":
-            return _render_form(request, evaluate_form(request.POST))
-        case "check":
-            return _check_without_script(request)
-        case "make_store":
-            return _handle_create_store(request)
-        case _:
-            return _handle_create(request)
+    intent = request.POST.get("intent", "")
+    if intent == "plan":
+        return _render_form(request, evaluate_form(request.POST))
+    handlers = {
+        "check": _check_without_script,
+        "make_store": _handle_create_store,
+        "open_store_form": _open_store_form,
+    }
+    return handlers.get(intent, _handle_create)(request)
 
 
 @sensitive_post_parameters(*CA_FIELDS)
@@ -156,13 +156,32 @@ def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedir
     except IdempotencyError:  # double click: already being created
         operations = (store.operation for store in proposal.meeting.fitting)
         operation_id = next(filter(None, operations), "")
+    values = _form_values(request, proposal)
+    return HttpResponseRedirect(return_from_store(request, values, operation_id))
+
+
+def _open_store_form(request: HttpRequest) -> HttpResponseRedirect:
+    """Open the form of a store that suits this cluster; it leads back here."""
+    proposal = evaluate_form(request.POST)
+    host = proposal.candidates.get(next(iter(proposal.chosen), ""))
+    url = store_form_url(
+        _form_values(request, proposal),
+        protocol=proposal.meeting.card.protocol,
+        host=host.name if host else "",
+        network=text_param(request.POST, "network", 200),
+        bind_address=host.address if host and proposal.store_is_published else "",
+    )
+    return HttpResponseRedirect(url)
+
+
+def _form_values(request: HttpRequest, proposal: Proposal) -> str:
+    """Return the query string that restores the form."""
     data = request.POST.copy()
     data["tls"] = proposal.form.data.get("tls", "")
     data["ca_certificate"] = extract_certificates(data.get("ca_certificate", ""))
     data.pop("ca_key", None)  # never in a URL
     values = non_empty_values(data, [*proposal.form.fields, *SHOWN_DEFAULTS, SOURCE])
-    query = urlencode({**values, "making": operation_id}, doseq=True)
-    return HttpResponseRedirect(f"{reverse('cluster_create')}?{query}#discovery")
+    return urlencode(values, doseq=True)
 
 
 def _store_request(proposal: Proposal, network: str) -> StoreRequest:

@@ -6,7 +6,7 @@ from typing import Any
 from urllib.parse import urlencode
 from uuid import UUID
 
-from django.http import QueryDict
+from django.http import HttpRequest, QueryDict
 from django.urls import reverse
 from django.utils.translation import gettext_lazy as _
 
@@ -15,18 +15,21 @@ from clusters.core.health.diagnosis.causes import Remedy
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.provisioning.fields import CLUSTER_FIELDS, FieldKind
 from clusters.core.request import ClusterRequest
+from clusters.core.spec import BootstrapMode
 from clusters.forms import option_texts
-from clusters.models import Operation
-from clusters.models.operation import OperationKind
+from clusters.models import Operation, Store
+from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress, cluster_page, store_list
 from clusters.queries.backups.rewind import find_rewound_snapshot
 from clusters.web.backups.restore_links import keep_revision_url
 from clusters.web.labels import LazyText
 from clusters.web.option_forms import format_field_value
 from clusters.web.provisioning.discovery_fields import PREFIX
+from clusters.web.provisioning.store_links import find_cluster_form_url, store_form_url
 
 # These are sent once for each value.
 _MULTI_VALUE_FIELDS = ("hosts", "accept")
+_CREATED = (OperationKind.CREATE, OperationState.SUCCEEDED)
 
 
 def form_data_from_operation(operation_id: str) -> QueryDict:
@@ -113,6 +116,25 @@ def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
     return (*_store_links(operation), _edit_link(operation))
 
 
+def new_store_links(request: HttpRequest, operation: OperationProgress) -> list[Link]:
+    """Return the link from the creation of a store to the form of a cluster."""
+    if address := find_cluster_form_url(request, operation.id):
+        return [Link(words=_("Back to the new cluster"), address=address)]
+    if (operation.kind, operation.state) != _CREATED:
+        return []
+    stores = Store.objects.filter(cluster__operations=operation.id)
+    return [
+        Link(
+            words=_("Create a cluster with this store"),
+            address=reverse(
+                "cluster_create",
+                query={"bootstrap": f"discovery_{protocol}", f"{PREFIX}store": name},
+            ),
+        )
+        for name, protocol in stores.values_list("name", "protocol")
+    ]
+
+
 def _rewind_links(operation: OperationProgress) -> Iterator[Link]:
     if row := find_rewound_snapshot(operation.id):
         address = reverse("snapshot_restore_keys", args=[row.id])
@@ -151,7 +173,10 @@ def _store_links(operation: OperationProgress) -> Iterator[Link]:
     """Yield a link to create or open a store, by the failure's remedy or code."""
     remedy = operation.remedy
     if remedy == Remedy.MAKE_STORE or operation.code.startswith("service_"):
-        yield Link(words=_("Create a discovery store"), address=reverse("store_new"))
+        mode = form_data_from_operation(operation.id).get("bootstrap")
+        protocol = "v3" if mode == BootstrapMode.DISCOVERY_V3 else "v2"
+        address = store_form_url(urlencode({"from": operation.id}), protocol=protocol)
+        yield Link(words=_("Create a discovery store"), address=address)
     elif remedy == Remedy.OPEN_STORE or operation.code.startswith("store_"):
         yield Link(words=_("Open the store"), address=_store_url(operation))
 

@@ -37,7 +37,7 @@ def test_form_is_prefilled_and_shows_its_plan(visitor):
     assert page.root.id("kind-managed").has("checked")
     plan = page.root.id("plan").text
     for words in (
-        "1 member of etcd 3.5.36",
+        "1 member of etcd 3.7.4",
         "127.0.0.1:23790",
         "23800",
         "etcd-discovery-net",

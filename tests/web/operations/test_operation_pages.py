@@ -344,8 +344,9 @@ def test_store_failure_links_to_the_store(visitor, docker):
 
 
 def test_public_service_failure_links_to_a_new_store(visitor, docker):
-    page = show(visitor, failed_create(code="service_unavailable"))
-    assert page.root.all("a", href="/stores/new/")
+    operation = failed_create(code="service_unavailable")
+    url = f"/stores/new/?protocol=v2&cluster_form=from%3D{operation.pk}"
+    assert show(visitor, operation).root.all("a", href=url)
 
 
 def test_failed_store_create_links_to_the_prefilled_store_form(visitor, docker):

@@ -154,6 +154,85 @@ def test_failed_store_shows_the_reason_and_can_be_retried(visitor):
     assert back.one("button", value="make_store")
 
 
+def open_store_form(visitor, **answers):
+    sent = visitor.answers(name="orders", size="5", bootstrap="discovery_v2", **answers)
+    page = visitor.post("/clusters/new/", sent, intent="open_store_form")
+    page = visitor.get(page.redirect_url)
+    return page, page.answers_of(page.root.one("form", action="/stores/new/"))
+
+
+def test_the_store_form_and_its_result_lead_back_with_the_input(visitor):
+    _, store = open_store_form(visitor, network="etcd-net")
+    assert (store["protocol"], store["network"]) == (["v2"], ["etcd-net"])
+    refused = visitor.post("/stores/new/", store, name="Bad")
+    store = refused.answers_of(refused.root.one("form", action="/stores/new/"))
+    url = visitor.post("/stores/new/", store, name="meet").redirect_url
+    back = visitor.get(url)
+    assert (back.answers["name"], back.answers["size"]) == (["orders"], ["5"])
+    assert "The store meet is being created." in back.text
+    assert "Waiting for the discovery store" in back.root.id("create").text
+    operation = builders.end(Operation.objects.get())
+    assert visitor.get(f"/operations/{operation.pk}/").root.one("a", href=url)
+    assert visitor.post("/clusters/new/", visitor.get(url).answers).status == 302
+    assert Cluster.objects.get(name="orders").ticket["store"] == "meet"
+
+
+def test_leaving_the_store_form_keeps_the_input_but_no_key(visitor):
+    page, _ = open_store_form(visitor, ca_key="private-key-text")
+    assert "private-key-text" not in page.html
+    back = visitor.get(page.root.one("a", cls="crumb")["href"])
+    assert (back.answers["name"], back.answers["size"]) == (["orders"], ["5"])
+    assert not Store.objects.exists()
+
+
+def test_an_existing_store_of_the_other_protocol_is_chosen_on_return(visitor):
+    _, store = open_store_form(visitor)
+    other = {
+        "kind": "external",
+        "protocol": "v3",
+        "member_url": "http://192.0.2.1:2379",
+    }
+    page = visitor.post("/stores/new/", store, name="prod", **other)
+    answers = visitor.get(page.redirect_url).answers
+    chosen = [answers[name] for name in ("name", "bootstrap", "discovery.store")]
+    assert chosen == [["orders"], ["discovery_v3"], ["prod"]]
+
+
+def test_a_named_store_that_failed_can_be_created_again(visitor):
+    _, store = open_store_form(visitor)
+    url = visitor.post("/stores/new/", store, name="meet").redirect_url
+    builders.end(Operation.objects.get(), "rejected")
+    Cluster.objects.get().delete()
+    choice = visitor.get(url).root.id("store-choice")
+    assert "The store meet could not be created." in choice.text
+    assert choice.one("button", value="open_store_form")
+
+
+def test_the_result_of_any_store_leads_to_a_cluster_that_uses_it(visitor):
+    store = {"kind": "managed", "protocol": "v3", "name": "meet", "host": "docker"}
+    url = visitor.post("/stores/new/", store).redirect_url
+    label = "Create a cluster with this store"
+    assert label not in visitor.get(url).text
+    builders.end(Operation.objects.get())
+    (link,) = (a for a in visitor.get(url).root.all("a") if a.text == label)
+    assert visitor.get(link["href"]).answers["discovery.store"] == ["meet"]
+
+
+def test_modes_come_from_the_recommended_one_to_the_last_resort(visitor):
+    cards = visitor.get("/clusters/new/").root.id("mode-choice").all("label")
+    assert [card["data-key"] for card in cards] == [
+        *("static", "discovery_v3", "discovery_v2", "dns_srv", "discovery_public")
+    ]
+    assert [card for card in cards if "recommended" in card.text] == cards[:1]
+
+
+def test_a_hosts_link_preselects_that_host(visitor):
+    builders.host_row("second")
+    links = visitor.get("/hosts/second/").root.all("a")
+    (link,) = (a for a in links if a.text == "Create a cluster")
+    assert visitor.get(link["href"]).answers["hosts"] == ["second"]
+
+
 def test_double_submit_creates_one_store(visitor):
     answers = visitor.answers(name="orders", bootstrap="discovery_v3")
     first = visitor.post("/clusters/new/", answers, intent="make_store")
