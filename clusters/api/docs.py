@@ -115,7 +115,7 @@ class Endpoint:
 
 
 def group_endpoints(description: Mapping[str, Any]) -> dict[str, list[Endpoint]]:
-    """Group the calls by their resource; skip deprecated ones."""
+    """Group the calls by their resource, clusters first; skip deprecated ones."""
     found: dict[str, list[Endpoint]] = {}
     for path, methods in description["paths"].items():
         segment, *rest = path.removeprefix("/api/v1/").split("/")
@@ -124,7 +124,8 @@ def group_endpoints(description: Mapping[str, Any]) -> dict[str, list[Endpoint]]
         for method, operation in methods.items():
             if not operation.get("deprecated"):
                 found.setdefault(segment, []).append(_endpoint(path, method, operation))
-    return dict(sorted(found.items()))
+    names = sorted(found, key=lambda name: (not name.startswith("clusters"), name))
+    return {name: found[name] for name in names}
 
 
 def _endpoint(path: str, method: str, operation: Mapping[str, Any]) -> Endpoint:
