@@ -108,6 +108,18 @@ def badge(kind: str, state: str, size: str = "") -> SafeString:
 
 
 @register.simple_tag
+def icon_note(name: str, text: str, tone: str = "idle") -> SafeString:
+    """Render an icon that stands for `text`, which is its title."""
+    return format_html(
+        '<span class="icon-note tone-{2}" title="{1}">{0}'
+        '<span class="unseen">{1}</span></span>',
+        icon(name),
+        text,
+        tone,
+    )
+
+
+@register.simple_tag
 def tone(kind: str, state: str) -> str:
     return labels.get_style(getattr(labels, kind.upper()), state).tone
 
@@ -302,11 +314,23 @@ def ago(moment: datetime | None) -> SafeString:
     """Render the time since `moment`, which the page's script keeps up to date."""
     if moment is None:
         return format_html('<span class="soft">{}</span>', gettext("never"))
+    return _render_age(moment, "data-ago", format_age(timezone.now() - moment))
+
+
+@register.simple_tag
+def time_since(moment: datetime) -> SafeString:
+    """Render the same as a duration, without "ago"."""
+    seconds = max((timezone.now() - moment).total_seconds(), 0)
+    return _render_age(moment, "data-age", _format_largest_unit(seconds))
+
+
+def _render_age(moment: datetime, attribute: str, text: str) -> SafeString:
     return format_html(
-        '<time datetime="{}" title="{}" data-ago>{}</time>',
+        '<time datetime="{}" title="{}" {}>{}</time>',
         moment.isoformat(),
         f"{moment:%Y-%m-%d %H:%M:%S} UTC",
-        format_age(timezone.now() - moment),
+        attribute,
+        text,
     )
 
 

@@ -12,11 +12,15 @@ from clusters.core.health.brief import build_health_brief
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.summary import summarize_health
 from clusters.core.text import say
-from clusters.models import Observation
+from clusters.models import Cluster, Member, Observation
 from tests import builders
+from tests.engine.external.surveys import NAMES as MEMBERS
+from tests.engine.external.surveys import answers_of, check_with
+from tests.stored_alerts import store_alert
 
 WIDE, PHONE = {"width": 1440, "height": 900}, {"width": 390, "height": 844}
 ROWS = 15
+LONGEST = "payments-production-eu-central-1-primary"
 STARTED, STOPPED = MemberStatus.STARTED, MemberStatus.UNSTARTED
 NAMES = (
     *("accounts", "billing", "catalogue", "checkout", "config", "coredns-east"),
@@ -43,6 +47,7 @@ def record_health(cluster, statuses, serving, **overrides):
         "brief": build_health_brief(summary, members, found, restarts=False).as_json(),
         "serving": serving,
         "db_size": 310_000_000,
+        "space": {"size": 310_000_000, "in_use": 200_000_000, "quota": 2**31},
     }
     Observation.keep(summary.state, facts, cluster=cluster)
     later = timezone.now() + timedelta(hours=1)
@@ -67,6 +72,89 @@ def thirty_clusters(docker, web):
     for name in ("demo", "test-1", "test-2"):
         why = say("etcd2 exited.").as_json()
         builders.end(builders.operation_row(name), "failed", explanation=why)
+
+
+@pytest.fixture
+def mixed_clusters(docker, web):
+    """Create a cluster with each thing that could make its row wider or higher."""
+
+    def create(name, statuses=(STARTED,) * 3, **columns):
+        port = 10_000 + 20 * Cluster.objects.count()
+        row = builders.cluster_row(name, first_port=port, **columns)
+        record_health(row, statuses, statuses.count(STARTED))
+        return row
+
+    builders.snapshot_row(create("billing").name)
+    create(LONGEST, version="3.5.36", hands_off=True, is_protected=True)
+    create("legacy", version="3.4.23")
+    create("vault", (STARTED, STOPPED, STOPPED))
+    create("payments", (STARTED, STARTED, MemberStatus.LOST))
+    store_alert("operation_failed", create("alerting").name)
+    builders.operation_row(create("resizing").name, "resize")
+    check_with("k8s", answers_of(MEMBERS[:1]))
+    for member in create("spread").members.all():
+        host = builders.host_row(f"{member.name}-in-a-rack-with-a-very-long-name")
+        Member.objects.filter(pk=member.pk).update(host=host)
+    builders.cluster_row("unchecked", members=7, first_port=12_000)
+
+
+# True if no element begins below the end of another.
+ONE_LINE_JS = """(elements) => {
+  const boxes = elements.flatMap((element) => [...element.getClientRects()]);
+  const lowestTop = Math.max(...boxes.map((box) => box.top));
+  return boxes.every((box) => box.bottom > lowestTop);
+}"""
+
+
+def is_one_line(locator):
+    return locator.count() > 1 and locator.evaluate_all(ONE_LINE_JS)
+
+
+@pytest.mark.parametrize("locale", ["en-US", "zh-CN"])
+def test_each_cluster_has_one_line_below_one_row_of_buttons(
+    tab_with, mixed_clusters, locale
+):
+    page = tab_with(locale=locale).open("/")
+    assert is_one_line(page.locator("#counts").locator("h1, input, .button"))
+    rows = page.locator("tbody tr").all()
+    assert len(rows) == Cluster.objects.count()
+    for row in rows:
+        assert row.bounding_box()["height"] == pytest.approx(41, abs=1)
+        assert is_one_line(row.locator("a, time, .badge, .tag, .clipped, .icon-note"))
+    for cells in ("td.how .badge", "td.how + td + td"):
+        assert len({one.bounding_box()["x"] for one in page.locator(cells).all()}) == 1
+    assert page.evaluate("document.documentElement.scrollWidth") <= 1280
+    for cause in page.locator(".cause").all():
+        assert cause.evaluate("(text) => text.scrollWidth <= text.clientWidth")
+
+
+@pytest.mark.parametrize("locale", ["en-US", "zh-CN"])
+def test_on_a_phone_only_a_problem_adds_a_line(tab_with, mixed_clusters, locale):
+    page = tab_with(viewport=PHONE, locale=locale).open("/")
+    assert is_one_line(page.locator("#counts").locator("h1, .actions .button"))
+    for name in ("billing", LONGEST, "legacy", "spread"):
+        assert page.locator(f"tr[data-key={name}]").bounding_box()["height"] < 50
+    page.click("#list-menu summary")
+    menu = page.locator("#list-menu .menu-items").bounding_box()
+    assert 0 <= menu["x"] <= PHONE["width"] - menu["width"]
+    assert page.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
+
+
+def test_the_switcher_marks_what_enter_opens_and_keeps_the_tab(tab, mixed_clusters):
+    page = tab.open("/clusters/billing/backups/")
+    page.keyboard.press("Control+k")
+    page.keyboard.type("ing")
+    links = page.locator("#switcher a")
+    expect(links).to_have_count(3)
+    unmarked = "rgba(0, 0, 0, 0)"
+    expect(links.first).not_to_have_css("background-color", unmarked)
+    expect(links.nth(1)).to_have_css("background-color", unmarked)
+    page.keyboard.press("ArrowDown")
+    expect(links.first).to_have_css("background-color", unmarked)
+    expect(links.nth(1)).not_to_have_css("background-color", unmarked)
+    page.keyboard.press("ArrowDown")
+    page.keyboard.press("Enter")
+    page.wait_for_url("**/clusters/resizing/backups/")
 
 
 def bottom(locator):

@@ -10,9 +10,11 @@ def test_enter_previews_the_chosen_order_and_starts_nothing(tab):
     for number, name in enumerate(("billing", "staging")):
         builders.cluster_row(name, version="3.5.36", first_port=20_000 + 100 * number)
     page = tab.open("/")
+    page.click("#list-menu summary")
+    page.get_by_role("link", name="Upgrade clusters…").click()
+    page.wait_for_load_state()
     for name in ("billing", "staging"):
-        page.get_by_label(f"Select {name} for an upgrade").check()
-    page.get_by_role("button", name="Upgrade…").click()
+        page.get_by_role("checkbox", name=f"{name} 3.5.36").check()
     names = page.locator("#rollout-plan tbody th")
     page.get_by_label("First cluster").select_option("staging")
     expect(names).to_have_text(["staging", "billing"])

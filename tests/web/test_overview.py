@@ -10,6 +10,7 @@ from clusters.core.text import say
 from clusters.models import Observation
 from clusters.models.observation import STALE_AFTER
 from tests import builders
+from tests.engine.external.surveys import NAMES, answers_of, check_with
 from tests.web.conftest import Page, Visitor
 
 STARTED = MemberStatus.STARTED
@@ -285,3 +286,15 @@ def test_list_query_count_is_constant(visitor, docker, django_assert_max_num_que
         builders.cluster_row(f"c{number}", first_port=2000 + 30 * number)
     with django_assert_max_num_queries(11):
         visitor.get("/")
+
+
+@pytest.mark.parametrize(
+    ("tab", "managed", "external"),
+    [("keys", "keys/", "keys/"), ("logs", "logs/", ""), ("../x", "", "")],
+)
+def test_the_switcher_keeps_a_tab_that_exists(visitor, docker, tab, managed, external):
+    builders.cluster_row("a")
+    check_with("b", answers_of(NAMES))
+    links = visitor.get(f"/?part=switcher&tab={tab}").root.all("a")
+    urls = {link["href"] for link in links}
+    assert urls == {f"/clusters/a/{managed}", f"/clusters/b/{external}"}

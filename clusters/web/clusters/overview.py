@@ -15,8 +15,8 @@ from clusters.queries.alerts.listing import alert_counts
 from clusters.queries.alerts.marks import alert_marks
 from clusters.queries.clusters.overviews import SORTS, STATES
 from clusters.queries.rollouts.views import find_waiting
-from clusters.web.clusters.charts import Unit
 from clusters.web.clusters.space_charts import build_usage_bar
+from clusters.web.clusters.tabs import tab_url
 from clusters.web.labels import LazyText
 from clusters.web.parameters import choice_param, parse_number, text_param
 from clusters.web.responses import handle_panel_errors, is_partial_request
@@ -32,7 +32,7 @@ _COLUMNS: tuple[tuple[str, LazyText, bool], ...] = (
     ("host", gettext_lazy("Host"), False),
     ("database", gettext_lazy("Database"), True),
     ("backup", gettext_lazy("Verified backup"), False),
-    ("since", gettext_lazy("Since"), True),
+    ("since", gettext_lazy("In this state"), True),
 )
 
 
@@ -61,11 +61,14 @@ def cluster_list(request: HttpRequest) -> HttpResponse:
     if request.GET.get("part") == "switcher":
         # Enter opens the first, so a name that was typed in full comes before others.
         rows = sorted(found.rows, key=lambda row: row.name != search.lower())
-        shown = {"found": found, "matches": rows[:_MATCHES], "search": search}
+        tab = text_param(request.GET, "tab")
+        matches = [(row, tab_url(row, tab)) for row in rows[:_MATCHES]]
+        shown = {"found": found, "matches": matches, "search": search}
         return render(request, "clusters/_switcher_matches.html", shown)
     counts = alert_counts()
     is_firing = counts.critical or counts.warning
     alerts = alert_marks([row.name for row in found.rows]) if is_firing else {}
+    waiting = find_waiting(found.in_rollouts)
     context: dict[str, Any] = {
         "found": found,
         "alert_counts": counts,
@@ -74,12 +77,10 @@ def cluster_list(request: HttpRequest) -> HttpResponse:
                 row,
                 alerts.get(row.name),
                 build_usage_bar(row.space) if row.space else None,
-                Unit.RATE.format_value(row.writes_per_second),
+                waiting.get(row.name),
             )
             for row in found.rows
         ],
-        "waiting": find_waiting(found.in_rollouts),
-        "can_upgrade": any(row.can_upgrade for row in found.rows),
         "search": search,
         "state": state,
         "sort": sort,

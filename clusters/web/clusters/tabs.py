@@ -7,6 +7,7 @@ from uuid import UUID
 
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
+from django.urls import reverse
 from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 from django.views.decorators.http import require_safe
@@ -15,7 +16,7 @@ from clusters import queries
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.recommendations.action import ActionKind
 from clusters.core.spec import Role
-from clusters.queries import ClusterPage, OperationProgress, maintenance
+from clusters.queries import ClusterPage, ClusterRow, OperationProgress, maintenance
 from clusters.queries.authentication import auth_events, is_auth_enabled
 from clusters.queries.backups.drill_reports import cluster_drills
 from clusters.queries.clusters.client_commands import client_commands
@@ -251,3 +252,10 @@ TABS = (
     Tab("activity", _("Activity"), _activity, is_secondary=True),
     Tab("settings", _("Settings"), _settings, is_secondary=True),
 )
+
+
+def tab_url(cluster: ClusterRow, key: str) -> str:
+    """Return the URL of a cluster's tab, or of its Overview if it lacks that tab."""
+    tabs = (tab for tab in TABS if cluster.is_managed or tab.key != "logs")
+    found = next((tab for tab in tabs if tab.key == key), TABS[0])
+    return reverse(found.url_name, args=[cluster.name])

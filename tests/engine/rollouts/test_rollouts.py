@@ -367,8 +367,8 @@ def test_commands_check_and_pages_upgrade(fleet, run, tmp_path, client, request)
         )
     assert "size: 3 → 5" in out.getvalue()
     client.force_login(request.getfixturevalue("ann"))
-    assert 'form="upgrade-selected"' in client.get("/").text
     url = "/rollouts/upgrade/"
+    assert 'name="cluster" value="a"' in client.get(url).text
     plan = client.get(f"{url}?cluster=a&version=3.6").text
     assert "Upgrade to 3.6" in plan
     shown = re.search(r'name="shown" value="(\w+)"', plan)[1]

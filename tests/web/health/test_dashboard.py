@@ -84,7 +84,7 @@ def test_a_sudden_rise_is_the_same_on_every_page_until_it_is_stale(visitor, clus
 
     Observation.objects.update(seen_at=timezone.now() - 2 * STALE_AFTER)
     assert "at this pace" not in visitor.get(PATH).text
-    assert "Writes" not in row(visitor.get("/"), "demo").text
+    assert "of the quota" not in row(visitor.get("/"), "demo").text
 
 
 def test_without_request_latency_the_tile_has_the_disks(visitor, cluster):
@@ -117,9 +117,13 @@ def test_a_viewer_gets_no_link_to_the_keys_of_a_store(visitor, cluster, ann):
     assert "/clusters/demo/keys/" not in visitor.get(PATH).html
 
 
-def test_the_list_has_the_size_and_the_write_rate(visitor, cluster):
-    usage = row(visitor.get("/"), "demo").one(cls="usage")
-    assert usage.text == "57.9% of the quota 104.9 MB Writes 50/s"
+def test_the_list_has_the_usage_unless_there_is_a_warning(visitor, cluster):
+    assert not row(visitor.get("/"), "demo").all(cls="usage")
+    facts = hot_key_facts()
+    check(cluster, db_size=facts["db_size"], space=facts["space"])
+    line = row(visitor.get("/"), "demo")
+    assert line.one(cls="usage").text == "57.9% of the quota"
+    assert "104.9 MB" in line.text
 
 
 def test_a_sparkline_begins_with_its_first_value_and_keeps_gaps():

@@ -35,6 +35,9 @@ function tick() {
   for (const time of document.querySelectorAll("time[data-ago]")) {
     write(time, messages.sayAgo.replace("{age}", rough(since(time.dateTime))));
   }
+  for (const time of document.querySelectorAll("time[data-age]")) {
+    write(time, rough(since(time.dateTime)));
+  }
   for (const clock of document.querySelectorAll("[data-since]")) {
     write(clock, span(since(clock.dataset.since)));
   }

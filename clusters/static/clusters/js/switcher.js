@@ -12,7 +12,7 @@ export function enableSwitcher() {
   let loading = null;
 
   function load() {
-    const query = new URLSearchParams({ part: "switcher", q: form.elements.q.value });
+    const query = new URLSearchParams({ part: "switcher", q: form.elements.q.value, tab: form.dataset.tab });
     const own = (loading = fetchFragment(`${form.action}?${query}`).then((html) => {
       if (html !== null && loading === own) apply(html);
     }));
@@ -33,7 +33,9 @@ export function enableSwitcher() {
     if (!step) return;
     event.preventDefault();
     const items = [form.elements.q, ...links()];
-    items.at((items.indexOf(event.target) + step) % items.length).focus();
+    // In the search field, the first link is marked already.
+    const isSkipped = step > 0 && event.target === items[0] && items.length > 2;
+    items.at((items.indexOf(event.target) + step + isSkipped) % items.length).focus();
   });
   document.addEventListener("keydown", (event) => {
     const isShortcut = event.key === "k" && (event.ctrlKey || event.metaKey) && !event.altKey;
