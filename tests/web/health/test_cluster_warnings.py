@@ -144,7 +144,7 @@ def test_lists_report_each_failing_destination_once(three_clusters, visitor):
         assert text.count("The backup destination usb is failing.") == 1
         assert text.count("There is no space left.") == 1
     rows = visitor.get("/").root.id("clusters").one("tbody").all("tr")
-    assert [row.get("class") == "unhealthy" for row in rows] == [False, False, True]
+    assert [bool(row.all(cls="tag")) for row in rows] == [False, False, True]
     assert "backup overdue" in rows[2].text
     assert not any("destination" in row.text for row in rows)
     table = command("list_clusters")[1].splitlines()[1:4]
