@@ -124,7 +124,7 @@ class Cluster(models.Model):
     final_snapshot = models.CharField(
         max_length=201, default="", db_default="", editable=False
     )
-    # When it was last started after a stop or a restore
+    # When it was last started after a stop
     resumed_at = models.DateTimeField(null=True, editable=False)
     created_by = models.ForeignKey(
         django_settings.AUTH_USER_MODEL,
@@ -175,7 +175,7 @@ class Cluster(models.Model):
         return HostKind(self.host_kind).capabilities.managed
 
     def note_start(self) -> None:
-        """Record that the cluster starts after a stop or a restore."""
+        """Record that a stopped cluster is about to accept writes again."""
         rows = Cluster.objects.filter(pk=self.pk)
         rows.update(final_snapshot="", resumed_at=Now())
 

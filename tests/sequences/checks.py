@@ -4,12 +4,17 @@ from typing import Any
 
 from tests.sequences.etcd import WRITES, Connection, call, is_refused
 from tests.sequences.failures import GuaranteeError, SequenceError, summarize_keys
+from tests.sequences.steps.stop_start import check_stopped
 from tests.sequences.world import World
 from tests.up.panels import until
 
 
 def check(world: World, *, promises_writes: bool = False) -> None:
     world.refresh()
+    if world.is_stopped:
+        check_stopped(world)
+        world.snapshots.check()
+        return
     with world.writer.paused:
         _check_writes(world, is_promised=promises_writes and world.outcome.succeeded)
         check_keys(world)

@@ -110,7 +110,7 @@ def _run_step(run: Run, world: World, step: Step) -> str:
         raise SequenceError(f"not possible here; possible arguments: {choices}")
     row.run(world, step.argument)
     check(world, promises_writes=row.promises_writes)
-    if run.checks_choices:
+    if run.checks_choices and not world.is_stopped:
         check_choices(world)
     return (
         f"{world.number:4} {step!s:32}{time.monotonic() - started:6.1f} s  "

@@ -23,6 +23,7 @@ from tests.sequences.steps import (
     restores,
     rollouts,
     space,
+    stop_start,
     tls,
 )
 from tests.sequences.world import AWAY, MIXED, OFF, ON, ROTATING, World
@@ -50,11 +51,14 @@ class StepDefinition:
     interruptions: tuple[str, ...] = ()
     promises_writes: bool = False  # after success, even if it was full
     allows_outage: bool = False  # may run while a machine is off or cut off
+    allows_stopped: bool = False  # may run while the whole cluster is stopped
     is_fault: bool = False  # may raise an alert, though it leaves no member down
 
     def choices(self, world: World) -> list[str]:
         """Return the arguments that are possible now; none if a condition is unmet."""
         if has_outage(world) and not self.allows_outage:
+            return []
+        if world.is_stopped and not self.allows_stopped:
             return []
         if not all(condition(world) for condition in self.needs):
             return []
@@ -66,6 +70,10 @@ class StepDefinition:
 
 def all_up(world: World) -> bool:
     return not world.down
+
+
+def is_stopped(world: World) -> bool:
+    return world.is_stopped
 
 
 def on_machines(world: World) -> bool:
@@ -176,16 +184,64 @@ STEP_DEFINITIONS = (
         interruptions=WORKER,
     ),
     StepDefinition(faults.kill, "repair", (all_up,), positions, is_fault=True),
-    StepDefinition(faults.reboot, "repair", (all_up,), weight=1, is_fault=True),
     StepDefinition(
-        faults.power_loss, "repair", (all_up, lambda w: w.disk), weight=6, is_fault=True
+        stop_start.stop_cluster,
+        "stop_cluster",
+        (lambda w: set(w.down.values()) <= {"stopped"},),
+        weight=5,
+        interruptions=(*WORKER, "reboot"),
+    ),
+    StepDefinition(
+        stop_start.start_cluster,
+        "start_cluster",
+        (is_stopped,),
+        weight=14,
+        interruptions=(*WORKER, "reboot"),
+        allows_stopped=True,
+    ),
+    StepDefinition(stop_start.kill_worker, "", (is_stopped,), allows_stopped=True),
+    StepDefinition(
+        stop_start.stay_stopped,
+        "",
+        (is_stopped,),
+        lambda w: [24],
+        4,
+        allows_stopped=True,
+    ),
+    StepDefinition(
+        faults.reboot,
+        "repair",
+        (all_up,),
+        weight=lambda w: 6 if w.is_stopped else 1,
+        is_fault=True,
+        allows_stopped=True,
+    ),
+    StepDefinition(
+        faults.power_loss,
+        "repair",
+        (all_up, lambda w: w.disk),
+        weight=6,
+        is_fault=True,
+        allows_stopped=True,
     ),
     StepDefinition(faults.freeze, "", (*HEALTHY, redundant), positions),
     StepDefinition(faults.lose, "", (*HEALTHY, redundant), positions),
     StepDefinition(faults.heal, "start replace", (lambda w: w.down,), weight=12),
-    StepDefinition(faults.follow_advice, weight=0, allows_outage=True, is_fault=True),
     StepDefinition(
-        machines.reboot_machine, "", (on_machines, all_up), positions, 3, is_fault=True
+        faults.follow_advice,
+        weight=0,
+        allows_outage=True,
+        allows_stopped=True,
+        is_fault=True,
+    ),
+    StepDefinition(
+        machines.reboot_machine,
+        "",
+        (on_machines, all_up),
+        positions,
+        3,
+        is_fault=True,
+        allows_stopped=True,
     ),
     *(
         StepDefinition(outage, "", (on_machines, all_up), machines.minority_positions)
@@ -255,6 +311,7 @@ STEP_DEFINITIONS = (
         weight=7,
         interruptions=(*WORKER, "cancel"),
         allows_outage=True,
+        allows_stopped=True,
     ),
     StepDefinition(backups.prove, "prove", arguments=OWN),
     StepDefinition(backups.pin, arguments=DELETABLE, weight=1),
@@ -275,7 +332,14 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(backups.age, "snapshot prove", arguments=lambda w: [2, 24, 144]),
     StepDefinition(
-        restores.restore, "restore", (), OWN, 7, RESTORING, promises_writes=True
+        restores.restore,
+        "restore",
+        (),
+        OWN,
+        7,
+        RESTORING,
+        promises_writes=True,
+        allows_stopped=True,
     ),
     StepDefinition(
         restores.restore_keeping_revision,
@@ -309,7 +373,11 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(restores.clone, "create delete", arguments=CLONEABLE, weight=1),
     StepDefinition(
-        restores.delete, "delete create", (has_space,), interruptions=WORKER
+        restores.delete,
+        "delete create",
+        (has_space,),
+        interruptions=WORKER,
+        allows_stopped=True,
     ),
     StepDefinition(
         recoveries.recover,

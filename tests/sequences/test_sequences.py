@@ -103,6 +103,18 @@ RUNS = {
         checks_choices=False,
         sequence="snapshot bind:one+kill-worker@50 restore:1 bind:one+cancel@50",
     ),
+    "stop and start": Run(
+        host="processes",
+        tls=True,
+        sequence="record stop:2 stop-cluster+kill-worker@70 stay-stopped:24 reboot "
+        "kill-worker snapshot start-cluster+kill-worker@50 stop-cluster restore:7 "
+        "stop-cluster delete stop-cluster",
+    ),
+    "stop and start on Docker": Run(
+        host="docker",
+        checks_choices=False,
+        sequence="auth:on stop-cluster reboot start-cluster stop-cluster restore:2",
+    ),
     "power loss": Run(
         host="processes", tls=True, checks_choices=False, sequence="power-loss"
     ),
@@ -149,6 +161,16 @@ ON_MACHINES = {
         tls=True,
         sequence="reboot-machine:1 disconnect:2 reconnect move:3 freeze:1",
     ),
+    **{
+        f"stop and start on {host}": Run(
+            host=host,
+            tls=True,
+            checks_choices=False,
+            sequence="stop-cluster reboot-machine:1 stay-stopped:24 reboot "
+            "start-cluster",
+        )
+        for host in ("machines", "engines")
+    },
     "migration with TLS and authentication": Run(
         host="machines",
         tls=True,

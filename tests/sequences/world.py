@@ -55,6 +55,8 @@ class World:
         self.down: dict[str, str] = {}  # "stopped", "frozen", "lost" or AWAY, by name
         self.quota = self.first_quota = 0
         self.is_full = False
+        self.is_stopped = False  # as a whole, by the step `stop-cluster`
+        self.alerts_before_stop: set[object] = set()
         self.has_authentication = False
         self.has_destination = self.has_key_copies = False
         self.tls = OFF
@@ -98,7 +100,7 @@ class World:
 
     def adopt(self, name: str) -> None:
         """Continue with a new cluster, under the strictest retention rule."""
-        self.name, self.down = name, {}
+        self.name, self.down, self.is_stopped = name, {}, False
         self.undo = self.migration = self.is_cut_over_undone = None
         rule = {"hours": 1, "hourly": 1, "daily": 0, "weekly": 0}
         path = self.path("snapshots/schedule/")

@@ -16,6 +16,7 @@ from clusters.core.cluster_finding import (
     Severity,
     panel_remedy,
 )
+from clusters.core.health.stopped import IS_STOPPED
 from clusters.core.text import NOTHING, Text, say
 
 NO_OFFSITE, FAILED_TEST = "no_offsite_backup", "backup_verification_failed"
@@ -90,7 +91,8 @@ class BackupFacts:
     `due_for_copy` is the newest snapshot that is older than COPY_GRACE, and `lost` the
     newest of all if it is damaged and has no copy. The change log is `recorded` up to
     that event. `storage` has the codes that retention recorded. A managed cluster on
-    loopback `is_local`.
+    loopback `is_local`. A stopped one `is_saved` if a snapshot has all its data.
+    Nothing was due before it was started again, at `resumed_at`.
     """
 
     name: str
@@ -111,6 +113,9 @@ class BackupFacts:
     drills: Sequence[DrillFacts] = ()
     offsite: Offsite | None = None
     is_local: bool = False
+    is_stopped: bool = False
+    is_saved: bool = False
+    resumed_at: float = 0
 
 
 def judge_backups(facts: BackupFacts) -> list[Finding]:
@@ -175,7 +180,8 @@ def _snapshots(facts: BackupFacts) -> Iterator[Finding]:
         what = say("The last snapshot failed at {when} UTC.", when=_minute(event.at))
         yield _finding("backup_failed", what, retry, event)
     due = (facts.newest or facts.created_at) + interval
-    if interval and facts.now > due + _BACKUP_GRACE:
+    is_late = facts.now > max(due, facts.resumed_at) + _BACKUP_GRACE
+    if interval and is_late and not facts.is_saved:
         what = say(
             "The snapshot that was due at {when} UTC has not been taken.",
             when=_minute(due),
@@ -201,8 +207,12 @@ def _snapshots(facts: BackupFacts) -> Iterator[Finding]:
 
 
 def _change_log(facts: BackupFacts) -> Iterator[Finding]:
-    if (last := facts.recorded) and last.at < facts.now - MAX_LAG_SECONDS:
+    last = None if facts.is_saved else facts.recorded
+    if last and max(last.at, facts.resumed_at) < facts.now - MAX_LAG_SECONDS:
         when, do = format_time(last.at), say("Check the panel's worker.")
+        if facts.is_stopped:
+            do = say("Take a snapshot now. If that fails, the operation says why.")
+            last = Event(last.at, IS_STOPPED)
         what = say("Changes after {when} UTC are not in the change log.", when=when)
         yield _finding("change_log_lag", what, Remedy(text=do), last)
     if (gap := facts.gap) and gap.at > facts.now - _HOUR:
@@ -259,6 +269,8 @@ def _offsite(
     facts: BackupFacts, newest: Offsite, failed: Finding | None
 ) -> Iterator[Finding]:
     since = facts.now - max(7 * DAY, 2 * facts.interval_hours * _HOUR)
+    if facts.is_saved:  # its data is as old as its last snapshots
+        since -= facts.now - facts.newest
     if (newest.verified or 0) > since:
         return
     places = [one for one in facts.destinations if one.is_offsite]

@@ -55,6 +55,7 @@ from clusters.models.operation import (
     OperationState,
     Via,
 )
+from clusters.models.stopped import find_saved_clusters, is_stopped
 from clusters.models.verification_hosts import choose_verification_host
 
 # Automatic runs are dropped from the history, after a delay in case one is being read.
@@ -209,11 +210,12 @@ def continue_first_backup(finished: uuid.UUID) -> bool:
 
 def _start_snapshots(schedules: list[SnapshotSchedule], now: datetime) -> int:
     due, kind = _find_due_clusters(schedules, now), OperationKind.SNAPSHOT
-    reason = say("A snapshot is due.")
+    reason, saved = say("A snapshot is due."), find_saved_clusters(due)
     return sum(
         start_operation(cluster, kind, {}, reason)
         for cluster in due
-        if is_serving(cluster) and _may_try(cluster, kind, now)
+        if (is_serving(cluster) or (is_stopped(cluster) and cluster.pk not in saved))
+        and _may_try(cluster, kind, now)
     )
 
 

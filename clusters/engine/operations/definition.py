@@ -135,7 +135,7 @@ def _save_definition(
         asdict(replace(old, since=old.since or since)) for old in spec.old_data
     ]
     if record.kind == StepKind.COMMIT_DATA:
-        _save_restored_identity(cluster, spec)
+        _save_restored_identity(cluster, before, spec)
         record_unreached(operation)
         can_undo = operation.kind == OperationKind.RESTORE
         previous = {
@@ -195,9 +195,12 @@ def _request_base(cluster: Cluster, before: ClusterSpec, after: ClusterSpec) -> 
             recorder.request_base()
 
 
-def _save_restored_identity(cluster: Cluster, after: ClusterSpec) -> None:
+def _save_restored_identity(
+    cluster: Cluster, before: ClusterSpec, after: ClusterSpec
+) -> None:
     """Store the new identity and drop observations: to etcd it is a new cluster."""
-    cluster.note_start()
+    if before.is_stopped:
+        cluster.note_start()
     cluster.token, cluster.snapshot = after.token, after.snapshot
     cluster.bind_address = after.bind_address
     cluster.etcd_id = as_hex(after.predicted_cluster_id())

@@ -44,6 +44,7 @@ from clusters.models.operation import (
     IS_DRILL,
     OperationKind,
 )
+from clusters.models.stopped import find_saved_clusters, is_stopped
 from clusters.queries.advice.drills import load_drills
 
 all_destinations = compiled_once(lambda: Place.objects.order_by("name"))
@@ -92,6 +93,7 @@ def load_backups(
     for pk, name, event in _events(clusters, recorded):
         events[str(pk)][name] = event
     drills = load_drills(clusters, places)
+    saved = find_saved_clusters(clusters)
     for key, cluster in by_key.items():
         storage = vars(cluster)["snapshot_warnings"] or {}
         facts = BackupFacts(
@@ -106,6 +108,9 @@ def load_backups(
             storage=[code for code, affected in storage.items() if key in affected],
             destinations=destinations,
             drills=drills.get(cluster.pk, ()),
+            is_stopped=is_stopped(cluster),
+            is_saved=cluster.pk in saved,
+            resumed_at=cluster.resumed_at.timestamp() if cluster.resumed_at else 0,
             **events[key],
         )
         yield cluster, facts

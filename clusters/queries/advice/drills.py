@@ -9,9 +9,11 @@ from django.utils import timezone
 
 from clusters.core.advice.drills import FAULT_CODES, DrillFacts
 from clusters.core.backups.drill import DrillReport
+from clusters.core.backups.drill_schedule import GRACE
 from clusters.models import Cluster, DrillResult, DrillState, Operation, Place
 from clusters.models.compiled import compiled_once
 from clusters.models.drill import find_copied
+from clusters.models.stopped import is_stopped
 
 
 def load_drills(
@@ -29,7 +31,10 @@ def load_drills(
     late = {
         s
         for s in states
-        if s.schedule and s.schedule.is_overdue(now) and not s.place.code
+        if s.schedule
+        and s.schedule.is_overdue(now)
+        and not s.place.code
+        and not _is_excused(s.cluster, now)
     }
     copied = find_copied({str(one.cluster_id) for one in late})
     found = defaultdict(list)
@@ -47,6 +52,12 @@ def load_drills(
         )
         found[state.cluster_id].append(facts)
     return found
+
+
+def _is_excused(cluster: Cluster, now: float) -> bool:
+    """A weekly drill compares the backup with the running cluster, so it waits."""
+    resumed_at = cluster.resumed_at.timestamp() if cluster.resumed_at else 0
+    return is_stopped(cluster) or 0 <= now - resumed_at < GRACE
 
 
 @compiled_once

@@ -103,7 +103,8 @@ def _candidates(
 
 def _managed(cluster: Cluster, hosts: Mapping[str, Host]) -> Iterator[_Candidate]:
     spec = cluster.to_spec(cluster.members.all())
-    for member in spec.peers:
+    # A target that is down on purpose would count in alerts on `up`.
+    for member in () if spec.is_stopped else spec.peers:
         host = hosts.get(member.host)
         if host is None:  # it was added between the two queries
             continue

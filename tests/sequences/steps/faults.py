@@ -53,4 +53,4 @@ def follow_advice(world: World, _: str) -> None:
     cure = RealFollower(world.rest, world.name).follow()
     if cure > (Cure.SPACE if is_intact else Cure.REPLACE):
         raise SequenceError(f"the advice for {world.down} was too drastic: {cure.name}")
-    world.down = {}
+    world.down, world.is_stopped = {}, False

@@ -184,14 +184,16 @@ def follow_restore(
     if minor_version(source.row["etcd_version"]) > minor_version(world.version):
         may_fail.append("snapshot_newer")
     succeeded = world.expect(outcome, may_fail)
-    if world.read().cluster_id == world.branch.cluster_id:
-        if succeeded:
-            raise GuaranteeError(5, "it succeeded, but the old cluster still serves")
-        return False
     # A cancel after the restored members began serving must report that it was too
     # late.
     is_reported = "restored data is kept" in outcome.text
-    if not (succeeded or is_reported or outcome.code in BLOCKED):
+    is_replaced = succeeded or is_reported or outcome.code in BLOCKED
+    world.is_stopped &= not is_replaced
+    if world.is_stopped or world.read().cluster_id == world.branch.cluster_id:
+        if succeeded:
+            raise GuaranteeError(5, "it succeeded, but the old cluster still serves")
+        return False
+    if not is_replaced:
         raise SequenceError(f"the data was replaced, but it is {outcome}")
     world.down, had_authentication = {}, world.has_authentication
     replaced = switch_model(

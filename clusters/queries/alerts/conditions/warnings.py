@@ -83,6 +83,9 @@ _DRIFT_CODES = ("unknown_members", "no_restart")
 # It takes over from the alert `host_down`, which ends with the recovery or delete.
 _HOLD_SECONDS = {superseded.UNREACHABLE: 0}
 
+# In the other states, the alert of the outage covers the missing backups.
+_NO_OUTAGE = {*SERVING_STATES, ClusterState.STOPPED}
+
 _ByCode = dict[str, dict[Cluster, list[Finding]]]
 
 
@@ -150,7 +153,7 @@ def _report_backups(context: Context, found: _ByCode) -> None:
             # The scheduler deletes a failed attempt when it starts the next one.
             if operation is not None and operation.kind == OperationKind.SNAPSHOT:
                 context.findings.mark(Absence.UNKNOWN, scope, _BACKUP)
-        elif cluster in blocked or context.state_of(cluster) not in SERVING_STATES:
+        elif cluster in blocked or context.state_of(cluster) not in _NO_OUTAGE:
             context.findings.mark(Absence.SUPPRESSED, scope, _BACKUP)
         elif not (failed or context.clock.has_caught_up):
             context.findings.mark(Absence.UNKNOWN, scope, _BACKUP)
@@ -262,9 +265,11 @@ def _report_other(
     condition = replace(condition, hold_seconds=_HOLD_SECONDS.get(code))
     state, facts = context.state_of(cluster), observed_facts(cluster)
     # Files cannot be delivered to a host that is down, which has its own alert.
-    has_outage = state != ClusterState.HEALTHY or facts.get("host_warnings")
+    has_outage = state not in {ClusterState.HEALTHY, ClusterState.STOPPED} or facts.get(
+        "host_warnings"
+    )
     # A cluster that does not serve cannot be recorded, and has its own alert.
-    is_idle = is_log and state not in SERVING_STATES
+    is_idle = is_log and state not in _NO_OUTAGE
     expiry = AlertKey(RuleName.CERTIFICATE_EXPIRING, f"{cluster.pk}/members")
     is_covered = code.startswith("renewal") and expiry in context.findings.conditions
     if is_covered and context.is_enabled(RuleName.CERTIFICATE_EXPIRING):

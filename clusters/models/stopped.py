@@ -1,0 +1,34 @@
+"""Which clusters are stopped, and whether a snapshot has all their data."""
+
+from collections.abc import Iterable
+from uuid import UUID
+
+from clusters.core.health.status import ClusterState
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.models.cluster import Cluster
+from clusters.models.snapshot import Snapshot
+
+
+def is_stopped(cluster: Cluster) -> bool:
+    """Return whether the last health check found the cluster stopped on request."""
+    observation = getattr(cluster, "observation", None)
+    return observation is not None and observation.status == ClusterState.STOPPED
+
+
+def find_saved_clusters(clusters: Iterable[Cluster]) -> set[UUID]:
+    """Return the IDs of the stopped clusters whose final snapshot is still valid.
+
+    It may have been deleted, or the members may have been run outside the panel.
+    """
+    by_key = {
+        c.final_snapshot: c for c in clusters if c.final_snapshot and is_stopped(c)
+    }
+    if not by_key:
+        return set()
+    rows = Snapshot.taken.restorable().filter(key__in=by_key, deleted_at=None)
+    return {
+        by_key[key].pk
+        for key, revision in rows.values_list("key", "manifest__revision")
+        if revision
+        >= RevisionWatermark.from_facts(by_key[key].observation.cluster_facts).revision
+    }

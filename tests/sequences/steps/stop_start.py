@@ -1,0 +1,67 @@
+"""Steps that stop the whole cluster and start it again, and the checks in between."""
+
+import socket
+from datetime import timedelta
+
+from tests.sequences import interruptions
+from tests.sequences.backdating import MEMBER_CERTIFICATES, SNAPSHOTS, backdate
+from tests.sequences.failures import GuaranteeError, SequenceError
+from tests.sequences.world import World
+from tests.up.panels import until
+
+_OVERDUE = {"backup_overdue", "change_log_lag", "drill_overdue"}
+
+
+def stop_cluster(world: World, _: str) -> None:
+    """Stop it under the writer. A snapshot must have each acknowledged write."""
+    world.change("stop/", {"accept": ["breaks_quorum"], "confirm": world.name})
+    world.is_stopped = True
+    world.down = {name: how for name, how in world.down.items() if how != "stopped"}
+    world.require_snapshot(world.acknowledged())
+
+
+def start_cluster(world: World, _: str) -> None:
+    world.change("start/")
+    world.is_stopped = False
+
+
+def kill_worker(world: World, _: str) -> None:
+    interruptions.kill_worker(world, "")
+
+
+def stay_stopped(world: World, hours: str) -> None:
+    """Let hours pass, after which the members' certificates are due too."""
+    world.await_idle()
+    backdate(world.rest.panel, SNAPSHOTS, int(hours))
+    world.snapshots.backdate(timedelta(hours=int(hours)))
+    backdate(world.rest.panel, MEMBER_CERTIFICATES, hours=400 * 24)
+
+
+def check_stopped(world: World) -> None:
+    """Require that no member runs, and that the panel reports nothing as late."""
+    world.rest.await_check(world.name, lambda row: row["verdict"]["state"] == "stopped")
+    for member, address in world.members.items():
+        if _accepts_connections(address):
+            raise GuaranteeError(5, f"the cluster was stopped, but {member} runs")
+
+    def find_overdue() -> set[str]:
+        return _OVERDUE & {w["code"] for w in world.rest.get(world.path())["warnings"]}
+
+    until(lambda: not find_overdue(), explain=lambda: f"overdue: {find_overdue()}")
+    alerts = world.rest.get("/alerts/?state=firing&limit=100")["results"]
+    outages = {"no_quorum", "cluster_unreachable", "member_down", "backup_overdue"}
+    own = {row["id"]: row for row in alerts if world.name in row["clusters"]}
+    if world.step.name == "stop-cluster":  # an earlier fault's alert is resolving
+        world.alerts_before_stop = set(own)
+    for pk in own.keys() - world.alerts_before_stop:
+        if own[pk]["rule"] in outages:
+            raise SequenceError(f"the stopped cluster raised {own[pk]}")
+
+
+def _accepts_connections(address: str) -> bool:
+    host, _, port = address.rpartition(":")
+    try:
+        socket.create_connection((host, int(port)), timeout=5).close()
+    except OSError:
+        return False
+    return True
