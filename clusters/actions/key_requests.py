@@ -2,7 +2,7 @@
 
 from typing import TypeVar
 
-from clusters.actions.lookup import find_cluster
+from clusters.actions.lookup import explain_if_stopped, find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.actions.waiting import count_waiting_read
 from clusters.core.closing import Closing
@@ -52,7 +52,7 @@ class KeyspaceClient(Closing):
             return from_wire(result, read.result)
         if kind.is_write and read.is_sent and error.code in _NO_OUTCOME_CODES:
             raise unconfirmed_error() from error
-        raise error
+        raise explain_if_stopped(self._cluster_id, error)
 
     def close(self) -> None:
         self._reader.close()

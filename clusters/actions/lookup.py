@@ -1,12 +1,15 @@
 """Look up the cluster of a request and reject requests based on stale state."""
 
-from clusters.core.errors import ConflictError, NotFoundError
-from clusters.core.health import lost_keys, unknown_cas
+from clusters.core.errors import ConflictError, NotFoundError, PanelError
+from clusters.core.health import lost_keys, stopped, unknown_cas
+from clusters.core.health.status import ClusterState
+from clusters.core.keyspace.errors import CLUSTER_UNAVAILABLE
 from clusters.core.members import outdated
 from clusters.core.text import say
 from clusters.models import Cluster, Observation
 from clusters.models.authorities import are_keys_lost
 from clusters.models.external_rules import require_permitted
+from clusters.models.stopped import is_stopped
 
 
 def find_cluster(name: str) -> Cluster:
@@ -41,6 +44,24 @@ def require_current_definition(cluster: Cluster, kind: str) -> None:
     if cluster.tls and Observation.has_unknown_cas(cluster):
         advice = unknown_cas.choose_advice(is_outdated=found is not None)
         raise ConflictError(unknown_cas.CAUSE, code=unknown_cas.CODE, advice=advice)
+
+
+def require_started(cluster: Cluster) -> None:
+    """Raise ConflictError if the request needs the members of a stopped cluster."""
+    if is_stopped(cluster) and cluster.to_spec().is_stopped:
+        advice = stopped.start_advice(cluster.name)
+        raise ConflictError(stopped.IS_STOPPED, code=stopped.CODE, advice=advice)
+
+
+def explain_if_stopped(cluster_id: str, error: PanelError) -> PanelError:
+    """Return the error of a live read, reworded if the cluster is stopped."""
+    if error.code != CLUSTER_UNAVAILABLE:
+        return error
+    rows = Cluster.objects.filter(
+        pk=cluster_id, observation__status=ClusterState.STOPPED
+    )
+    name = rows.values_list("name", flat=True).first()
+    return stopped.stopped_error(name, error.code) if name else error
 
 
 def require_tls_keys(cluster: Cluster) -> None:

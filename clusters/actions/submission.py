@@ -15,7 +15,11 @@ from clusters.actions.advisory_log import build_advisory_lines, report_logged_ad
 from clusters.actions.audit.operations import record_operation
 from clusters.actions.enqueue import enqueue_operation
 from clusters.actions.login_retries import retry_rejected_logins
-from clusters.actions.lookup import cluster_not_found_error, require_current_definition
+from clusters.actions.lookup import (
+    cluster_not_found_error,
+    require_current_definition,
+    require_started,
+)
 from clusters.core.errors import ConflictError, IdempotencyError, PanelError
 from clusters.core.interrupts import raise_if_interrupted
 from clusters.core.names import is_dns_label
@@ -275,6 +279,8 @@ def start_operation(
     require_idle(name)
     if isinstance(cluster, Cluster):
         require_current_definition(cluster, kind)
+        if kind in {OperationKind.RESTORE_KEYS, OperationKind.IMPORT_KEYS}:
+            require_started(cluster)
     try:
         with transaction.atomic():
             operation = Operation.open_for(

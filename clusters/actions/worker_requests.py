@@ -9,7 +9,7 @@ from functools import partial
 
 from django.db import transaction
 
-from clusters.actions.lookup import cluster_not_found_error
+from clusters.actions.lookup import cluster_not_found_error, require_started
 from clusters.actions.waiting import wait_until
 from clusters.core.interrupts import interruptible, raise_if_interrupted
 from clusters.models import LoginTrial
@@ -31,6 +31,8 @@ def ask_worker(
     An unanswered request is withdrawn, since nobody would learn of a late result. One
     that only reads may stay, for the worker to store what it finds.
     """
+    if request.cluster is not None:
+        require_started(request.cluster)
     rows = LoginTrial.objects.filter(pk=request.pk)
     waiting = rows.filter(state=CredentialTestState.ASKED)
     running = rows.filter(state=CredentialTestState.RUNNING)

@@ -129,7 +129,12 @@ groups:
           description: Compact and defragment the cluster, or raise its quota.
 
       - alert: EtcdpanelHostDown
-        expr: etcdpanel_host_usable == 0 and etcdpanel_host_members > 0
+        expr: |
+          etcdpanel_host_usable == 0 and etcdpanel_host_members > 0
+          unless on (host) (
+            count by (host) (etcdpanel_member_info and on (cluster, member) etcdpanel_member_stopped)
+            >= max by (host) (etcdpanel_host_members)
+          )
         for: 5m
         labels:
           severity: warning

@@ -16,7 +16,7 @@ from clusters.models.discovery_token import TokenState
 from clusters.models.operation import OperationState, Via
 from clusters.models.step import StepState
 from clusters.queries.discovery.tokens import EXPIRED
-from clusters.queries.members.rows import DAMAGED, HUNG, Condition
+from clusters.queries.members.rows import DAMAGED, HUNG, STOPPED_BY_USER, Condition
 from clusters.queries.operations.progress import INCOMPLETE, PAUSED
 
 LazyText = str | Promise
@@ -62,6 +62,7 @@ CONDITION: Mapping[str, StateStyle] = {
     **MEMBER,
     Condition.STOPPED: StateStyle(pgettext_lazy("member", "stopped"), "bad", "cross"),
     Condition.KILLED: StateStyle(pgettext_lazy("member", "killed"), "bad", "cross"),
+    STOPPED_BY_USER: StateStyle(pgettext_lazy("member", "stopped"), "idle", "minus"),
     HUNG: StateStyle(pgettext_lazy("member", "hung"), "bad", "cross"),
     DAMAGED: StateStyle(pgettext_lazy("member", "damaged"), "bad", "cross"),
     Condition.JOINING: StateStyle(
@@ -261,6 +262,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "shrinks": _("members are removed"),
     "history_lost": _("the history of all keys ends"),
     "members_restart": _("the members restart"),
+    "members_left_out": _("some members stay down"),
     "stops_answering": _("the member stops answering"),
     "previous_data_unread": _("the old volumes may have no data"),
     "member_pauses": _("the only member pauses"),

@@ -86,6 +86,8 @@ def help_link(topic: str, code: str = "") -> SafeString:
 @register.simple_tag
 def verdict_help(verdict: HealthSummaryView) -> SafeString:
     """Link to the verdict's cause. Without one, its code is that of its first note."""
+    if verdict.state == "stopped":
+        return help_link("error", "cluster_stopped")
     if verdict.code in {"", *(note.code for note in verdict.notes)}:
         return help_link("no_quorum" if verdict.state == "no_quorum" else "incidents")
     return help_link("error", verdict.code)

@@ -199,6 +199,7 @@ def get_exclusion_reason(kind, border, mode):
         StepKind.COMPARE_BACKUP,
     }
     writing = {StepKind.RESTORE_KEYS, StepKind.IMPORT_KEYS}
+    writing |= {StepKind.SAVE_BEFORE_STOP, StepKind.SAVE_AFTER_STOP}
     migrating = {
         *(StepKind.CHECK_SOURCE, StepKind.COPY_SOURCE, StepKind.HASH_SOURCE),
         *(StepKind.RECHECK_SOURCE, StepKind.PROVE_COPY, StepKind.ESTIMATE_PAUSE),

@@ -10,7 +10,7 @@ from typing import Any
 
 from clusters.actions.audit import record
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
-from clusters.actions.lookup import find_cluster
+from clusters.actions.lookup import explain_if_stopped, find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.actions.token_scope import TokenScope, require_token_scope
@@ -168,4 +168,4 @@ def _ask_worker(
         return read.result
     if error.code == SNAPSHOT_DOWNLOADING and not was_wanted:
         enqueue_snapshot_maintenance()
-    raise error
+    raise explain_if_stopped(str(cluster.pk), error)

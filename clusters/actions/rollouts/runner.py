@@ -26,6 +26,7 @@ from clusters.actions.submission import Actor, get_active_operation
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import PanelError, SpecError
 from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.health.stopped import stopped_problem
 from clusters.core.rollouts.fields import THRESHOLDS, WINDOW
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import (
@@ -357,6 +358,8 @@ class _Turn:
                 )
             )
         refresh_observation(self._name)
+        if self._read_health()[0] == ClusterState.STOPPED:
+            raise _stop_error(stopped_problem(self._name).text)
         if self._read_health()[0] == ClusterState.HEALTHY or (
             may_be_full and is_healthy_except_for_space(find_cluster(self._name))
         ):

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from clusters.core.cluster_finding import Finding, build_warning
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, Unavailable
 from clusters.core.health.lost_data import is_lost
 from clusters.core.health.status import ClusterState
 from clusters.core.health.summary import HealthSummary, MemberHealth
@@ -25,6 +25,10 @@ def stopped_problem(name: str, field: str = "members") -> Problem:
     """Return the refusal of a request that needs running members."""
     text = say("{first} {then}", first=IS_STOPPED, then=start_advice(name))
     return Problem(field=field, code=CODE, text=text)
+
+
+def stopped_error(name: str, code: str) -> Unavailable:
+    return Unavailable(IS_STOPPED, code=code, advice=start_advice(name))
 
 
 def summarize_stopped(who: str, when: str) -> HealthSummary:

@@ -14,6 +14,7 @@ from clusters.core.backups.rewind import (
 from clusters.core.clock import format_time
 from clusters.core.errors import Problem
 from clusters.core.etcd.releases import is_newer_line
+from clusters.core.health.stopped import stopped_problem
 from clusters.core.health.superseded import MAY_SERVE
 from clusters.core.members.relocation import Relocation
 from clusters.core.members.relocation_validation import relocation_problems
@@ -78,6 +79,8 @@ def recovery_problems(
         text = say(
             "Enough members still have their data. Start them, and nothing is lost."
         )
+        if relocation.spec.is_stopped:
+            text = stopped_problem(name).text
         yield Problem(field="name", code="can_return", text=text, can_accept=True)
     if snapshot is not None:
         version = find_recovery_version(cluster, snapshot.manifest["etcd_version"])

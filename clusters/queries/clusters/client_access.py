@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 from clusters.core.clients.locations import describe_machine
 from clusters.core.external.members import ExternalMember
+from clusters.core.health.stopped import stopped_problem
 from clusters.core.network.urls import is_loopback
 from clusters.core.text import Text, say
 from clusters.loopback import get_loopback_id
@@ -72,7 +73,9 @@ def _managed_access(page: ClusterPage) -> ClientAccess:
         text = say("In a member's container: {line}", line=command)
         refusal.append(translate(text))
     refusal.append(locations.remote.cure)
-    if not urls:
+    if spec.is_stopped:
+        refusal = [translate(stopped_problem(page.name).text)]
+    elif not urls:
         text = say(
             "Nothing was sent: each member of {name} is stopped, or another program "
             "has its port. See what to do with `{command}`.",

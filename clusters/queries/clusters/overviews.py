@@ -273,7 +273,7 @@ def _row(
     summary, facts = row["verdict"], observed_facts(cluster)
     backed_up_at: datetime | None = getattr(cluster, "backed_up_at", None)
     short: Mapping[str, Any] = facts.get("brief") or {}
-    if summary.state == ClusterState.HEALTHY:
+    if summary.state in {ClusterState.HEALTHY, ClusterState.STOPPED}:
         cause = act = ""
     elif short and summary.state in UNHEALTHY_STATES:
         cause, act = translate_stored(short["cause"]), translate_stored(short["act"])

@@ -10,6 +10,7 @@ from clusters.core.errors import NotFoundError, Problem
 from clusters.core.health.addresses import ADDRESS_CHANGED, find_new_address
 from clusters.core.health.host_verdict import undecided_host_problem
 from clusters.core.health.lost_data import is_lost
+from clusters.core.health.stopped import stopped_problem
 from clusters.core.hosts.failure_domains import find_new_fatal_loss
 from clusters.core.members.client_impact import ClientImpact, find_client_impact
 from clusters.core.members.eligibility import get_eligible_hosts
@@ -174,6 +175,8 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
     clients = load_client_facts(row.cluster, candidates)
     impact = find_client_impact("replace", spec, target, steps, clients)
     found = (*(replace(p, field="host") for p in host_problems), *problems)
+    if spec.is_stopped and not serving:
+        found = (stopped_problem(name),)
     is_refused = any(not each.can_accept for each in found)
     return Replacement(
         cluster=name,

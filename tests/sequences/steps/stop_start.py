@@ -17,6 +17,8 @@ def stop_cluster(world: World, _: str) -> None:
     world.change("stop/", {"accept": ["breaks_quorum"], "confirm": world.name})
     world.is_stopped = True
     world.down = {name: how for name, how in world.down.items() if how != "stopped"}
+    if "has all its data" not in world.outcome.text:
+        raise GuaranteeError(4, f"the stop did not save the data: {world.outcome}")
     world.require_snapshot(world.acknowledged())
 
 

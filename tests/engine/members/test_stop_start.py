@@ -1,0 +1,177 @@
+"""Stopping and starting a whole cluster, on the fake engine."""
+
+from datetime import timedelta
+
+import pytest
+from django.db.models import F
+from django.utils import timezone
+
+from clusters import actions, queries
+from clusters.core.errors import SpecError
+from clusters.engine import sweep
+from clusters.engine.backups import scheduler
+from clusters.engine.health import full_check
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
+from clusters.management.list_tables import has_problem
+from clusters.models import Cluster, Member, Operation, Snapshot
+from clusters.queries import ChangeRequest
+from clusters.queries.prometheus.targets import TargetFilter, member_targets
+from tests.engine.change_helpers import assert_healthy, get_rejection_codes
+from tests.engine.conftest import ACTOR
+
+CONSENT = {"accept": ["breaks_quorum"], "confirm": "a"}
+MEMBERS = ("etcd1", "etcd2", "etcd3")
+
+
+@pytest.fixture
+def stopped(cluster, change):
+    done = change("stop_cluster", **CONSENT)
+    assert done.state == "succeeded", done
+    return done
+
+
+def observe():
+    full_check.observe_cluster(Cluster.objects.get(name="a"))
+    return queries.cluster_page("a")
+
+
+def list_warnings():
+    return [warning.code for warning in observe().warnings]
+
+
+def let_a_day_pass():
+    day = timedelta(days=1)
+    Snapshot.objects.update(taken_at=F("taken_at") - day)
+    Cluster.objects.update(created_at=F("created_at") - day)
+
+
+def test_a_stopped_cluster_is_no_problem_and_is_not_repaired(stopped, world):
+    assert "A snapshot has all its data" in stopped.explanation
+    assert Snapshot.objects.count() == 1
+    world.remove("a-etcd2")
+    sweep.check_clusters()
+    page = observe()
+    assert (page.verdict.state, has_problem(page)) == ("stopped", False)
+    assert page.next_act.request.command == "etcdpanel cluster start a"
+    assert not Operation.objects.filter(kind="repair").exists()
+    assert member_targets(TargetFilter()) == []
+
+
+def test_a_start_recreates_what_was_pruned(stopped, world, change):
+    for name in ("a-etcd1", "a-etcd2", Cluster.objects.get().to_spec().network_name):
+        world.remove(name)
+    assert change("start_cluster").explanation == "All members are serving."
+    assert_healthy(3)
+    assert get_rejection_codes("start_cluster") == ["member_running"]
+
+
+def test_one_refusal_names_the_warning_and_the_confirmation(cluster, change):
+    both = ["breaks_quorum", "not_confirmed"]
+    assert get_rejection_codes("stop_cluster") == both
+    change("stop", "etcd1")
+    assert get_rejection_codes("stop", "etcd2") == both
+
+
+def test_members_stop_one_by_one_and_the_schedule_saves_their_volumes(
+    cluster, change, finish
+):
+    for member in MEMBERS:
+        assert change("stop", member, **CONSENT).state == "succeeded"
+    assert observe().verdict.state == "stopped"
+    let_a_day_pass()
+    assert list_warnings() == ["backup_overdue"]
+    assert scheduler.start_due_snapshots() == 1
+    assert finish(Operation.objects.get(kind="snapshot")).state == "succeeded"
+    let_a_day_pass()
+    assert (list_warnings(), scheduler.start_due_snapshots()) == ([], 0)
+
+
+def test_backups_are_not_overdue_while_stopped_or_right_after(stopped, change):
+    let_a_day_pass()
+    assert (list_warnings(), scheduler.start_due_snapshots()) == ([], 0)
+    change("start_cluster")
+    assert list_warnings() == []
+    Cluster.objects.update(resumed_at=timezone.now() - timedelta(hours=2))
+    assert list_warnings() == ["backup_overdue"]
+
+
+def test_backups_are_overdue_once_the_final_snapshot_is_deleted(stopped):
+    let_a_day_pass()
+    Snapshot.objects.update(deleted_at=timezone.now())
+    assert list_warnings() == ["backup_overdue"]
+
+
+def test_a_stop_goes_on_without_a_snapshot_and_says_so(cluster, change, monkeypatch):
+    monkeypatch.setattr(SnapshotCatalog, "available_bytes", lambda *_: 0)
+    done = change("stop_cluster", **CONSENT)
+    assert done.state == "succeeded"
+    assert "No snapshot could be taken." in done.explanation
+    assert "disk cap" in done.explanation
+    assert observe().verdict.state == "stopped"
+
+
+def test_a_cluster_without_a_quorum_stops_without_a_question(cluster, world, change):
+    world.remove("a-etcd1")
+    world.remove("a-etcd2")
+    assert observe().verdict.state == "no_quorum"
+    assert change("stop_cluster").state == "succeeded"
+    assert observe().verdict.state == "stopped"
+
+
+def test_a_member_that_runs_anyway_is_reported_and_stopped_again(cluster, change):
+    Member.objects.update(stopped_at=timezone.now(), stopped_by="ann")
+    page = observe()
+    assert (page.verdict.state, page.verdict.code) == (
+        "degraded",
+        "stopped_member_runs",
+    )
+    assert has_problem(page)
+    assert change("stop_cluster", **CONSENT).state == "succeeded"
+    assert not has_problem(observe())
+    assert get_rejection_codes("stop_cluster", **CONSENT) == ["cluster_stopped"]
+
+
+def test_a_start_leaves_out_a_member_that_lost_its_data(stopped, world, change):
+    world.remove("a-etcd2")
+    world.remove("a-etcd2-data")
+    assert list_warnings() == ["stopped_member_lost"]
+    assert change("start_cluster").explanation == "The cluster serves without etcd2."
+    assert observe().next_act.offer == "replace"
+
+
+def test_a_stopped_cluster_that_lost_most_data_is_recovered(stopped, world, finish):
+    for member in MEMBERS[:2]:
+        world.remove(f"a-{member}")
+        world.remove(f"a-{member}-data")
+    assert observe().next_act.offer == "recover"
+    assert get_rejection_codes("start_cluster") == ["member_lost"] * 2
+    assert finish(actions.recover_cluster(ACTOR, "a", confirm="a")).state == "succeeded"
+    assert observe().verdict.state == "healthy"
+
+
+@pytest.mark.parametrize(
+    "wanted",
+    [
+        ChangeRequest(kind="resize", size=5),
+        ChangeRequest(kind="upgrade"),
+        ChangeRequest(kind="restart"),
+        ChangeRequest(kind="compact"),
+        ChangeRequest(kind="enable_tls"),
+        ChangeRequest(kind="configure", options={"snapshot_count": 5000}),
+    ],
+    ids=lambda wanted: wanted.kind,
+)
+def test_other_changes_advise_a_start(stopped, wanted):
+    with pytest.raises(SpecError, match="etcdpanel cluster start a"):
+        actions.change_members(ACTOR, "a", wanted)
+
+
+def test_a_replacement_advises_a_start(stopped):
+    with pytest.raises(SpecError, match="etcdpanel cluster start a"):
+        actions.replace_member(ACTOR, "a", "etcd2", accept=["member_not_lost"])
+
+
+def test_a_delete_takes_its_final_snapshot_from_the_volumes(stopped, finish):
+    done = finish(actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=True))
+    assert done.state == "succeeded", done
+    assert Snapshot.objects.filter(manifest__reason="before_delete").count() == 1
