@@ -55,6 +55,7 @@ class SaveAfterStop(StepHandler):
     def observe(self, job: Job) -> Manifest | None:
         catalog = job.backends.catalog
         if key := job.scratch.get("key"):
+            catalog.index()
             return catalog.folder.manifest(key)
         return None
 

@@ -12,6 +12,7 @@ from clusters.engine import sweep
 from clusters.engine.backups import scheduler
 from clusters.engine.health import full_check
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
+from clusters.engine.steps.stop import StopMember
 from clusters.management.list_tables import has_problem
 from clusters.models import Cluster, Member, Operation, Snapshot
 from clusters.queries import ChangeRequest
@@ -55,6 +56,24 @@ def test_a_stopped_cluster_is_no_problem_and_is_not_repaired(stopped, world):
     assert page.next_act.request.command == "etcdpanel cluster start a"
     assert not Operation.objects.filter(kind="repair").exists()
     assert member_targets(TargetFilter()) == []
+
+
+def test_writes_after_the_first_snapshot_get_a_second(
+    cluster, world, change, monkeypatch
+):
+    endpoint, stop = queries.cluster_page("a").endpoints[0], StopMember.apply
+    writes = []
+
+    def write_then_stop(handler, job, observed):
+        if not writes:
+            writes.append(world.write(endpoint))
+        stop(handler, job, observed)
+
+    monkeypatch.setattr(StopMember, "apply", write_then_stop)
+    change("stop_cluster", **CONSENT)
+    last, first = Snapshot.objects.all()
+    assert first.revision < last.revision == writes[0]
+    assert Cluster.objects.get().final_snapshot == last.key
 
 
 def test_a_start_recreates_what_was_pruned(stopped, world, change):
