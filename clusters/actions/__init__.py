@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from clusters.actions.alerts.silences import create_silence, expire_silence
     from clusters.actions.applications import add_application
     from clusters.actions.authentication import change_auth, read_auth
+    from clusters.actions.backups.clone import clone_cluster
     from clusters.actions.backups.destinations import (
         add_destination,
         approve_destination,

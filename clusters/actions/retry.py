@@ -7,6 +7,7 @@ from functools import partial
 
 from clusters.actions.audit import subjects
 from clusters.actions.audit.context import add_details
+from clusters.actions.backups.clone import retry_clone
 from clusters.actions.backups.drill import start_drill
 from clusters.actions.backups.restore import retry_restore, verify_snapshot
 from clusters.actions.backups.rewind import retry_rewind
@@ -161,6 +162,8 @@ def _request_again(actor: Actor, kind: OperationKind, old: Operation) -> Operati
                 "“Edit and try again” fills in the rest."
             ),
         )
+    if "clone" in old.request:
+        return retry_clone(actor, old)
     if kind == OperationKind.CREATE:
         request = ClusterRequest.from_json(old.request)
         return create_cluster(actor, request, is_retry=True)

@@ -27,7 +27,7 @@ from clusters.admin.deletion import confirm_many, confirm_one
 from clusters.admin.form_errors import ActionModelAdmin
 from clusters.admin.links import row_link
 from clusters.admin.readonly import StatusFilter, ValuesFilter, format_json
-from clusters.admin.redirects import action_links, cluster_page_action
+from clusters.admin.redirects import action_links, cluster_page_action, page_link
 from clusters.core.errors import NotFoundError
 from clusters.core.external.metrics_urls import format_metrics_urls
 from clusters.core.health.diagnosis.causes import Remedy
@@ -154,6 +154,7 @@ class ClusterAdmin(ActionModelAdmin):
         "replace_lost",
         *action_links(CLUSTER_ACTIONS, per_member=False),
         "take_snapshots",
+        page_link("cluster_clone", _("Clone…"), permissions=["add"]),
         cluster_page_action("snapshot_schedule", _("Schedule snapshots…")),
         cluster_page_action("cluster_server_names", _("Server names…")),
         cluster_page_action("cluster_login", _("etcd credentials…")),

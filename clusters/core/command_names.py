@@ -61,6 +61,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "stop": Verb("stop_cluster"),
         "start": Verb("start_cluster"),
         "upgrade": Verb("upgrade_cluster"),
+        "clone": Verb("clone_cluster"),
         "restore": Verb("restore_cluster"),
         "undo-restore": Verb("undo_restore"),
         "recover": Verb("recover_cluster"),

@@ -92,6 +92,8 @@ class ClusterRequest:
     snapshot: str = ""
     # The revision to restore, if it is not the snapshot's; see `Choice.as_request`.
     point: Mapping[str, Any] = field(default_factory=dict)
+    # The source of a clone, and what was asked; see `build_clone_request`.
+    clone: Mapping[str, Any] = field(default_factory=dict)
     preferred_ports: tuple[tuple[int, int], ...] = ()
     # Continue above the revisions of the snapshot's deleted cluster.
     raise_revision: bool = False
@@ -118,6 +120,7 @@ class ClusterRequest:
             "labels",
             "snapshot",
             "point",
+            "clone",
             "raise_revision",
             "keeps_cas",
             "auto_defragment",

@@ -1,16 +1,19 @@
-"""Command-line arguments for restore, undo and recovery."""
+"""Command-line arguments for restore, clone, undo and recovery."""
 
 from argparse import BooleanOptionalAction, Namespace
+from dataclasses import asdict
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.management.arguments import parse_option_pairs
+from clusters.queries.backups.restore_preview import RestorePreview
 
 
-def add_settings_arguments(parser: CommandParser) -> None:
-    group = parser.add_argument_group(_("the new cluster (with --as)"))
+def add_settings_arguments(parser: CommandParser, *, is_clone: bool = False) -> None:
+    title = _("the new cluster") if is_clone else _("the new cluster (with --as)")
+    group = parser.add_argument_group(title)
     group.add_argument(
         "--version",
         default="",
@@ -32,7 +35,9 @@ def add_settings_arguments(parser: CommandParser) -> None:
             action="append",
             default=[],
             metavar="PORT",
-            help=_("one per member (default: as in the deleted cluster, if free)"),
+            help=_("one per member (default: free ports)")
+            if is_clone
+            else _("one per member (default: as in the deleted cluster, if free)"),
         )
     group.add_argument(
         "--bind-address",
@@ -52,6 +57,9 @@ def add_settings_arguments(parser: CommandParser) -> None:
         action=BooleanOptionalAction,
         help=_("use TLS (default: if the old cluster did)"),
     )
+    if is_clone:  # it always has its own
+        parser.set_defaults(new_cas=False)
+        return
     group.add_argument(
         "--new-cas",
         action="store_true",
@@ -71,6 +79,13 @@ def parse_restore_settings(args: Namespace) -> RestoreSettings:
         bind_address=args.bind_address,
         options={name: None if value == "" else value for name, value in options},
     )
+
+
+def new_cluster_lines(preview: RestorePreview) -> tuple[str, ...]:
+    """Describe the cluster that a dry run would create."""
+    values = asdict(preview) | {"hosts": ", ".join(preview.hosts)}
+    template = _("%(name)s: size %(size)s, etcd %(version)s, on %(hosts)s.")
+    return template % values, preview.tls_note, preview.reachability
 
 
 def add_keep_revision(parser: CommandParser) -> None:

@@ -9,6 +9,7 @@ from clusters.web.alerts import urls as alerts
 from clusters.web.audit.pages import audit_log
 from clusters.web.auth import views as auth
 from clusters.web.backups import (
+    clone,
     destination_repair,
     destinations,
     drills,
@@ -257,6 +258,7 @@ urlpatterns = [
     ),
     path("destinations/<slug:name>/remove/", destinations.remove, name="place_remove"),
     path("clusters/<slug:name>/restore/", restore_past.restore, name="cluster_restore"),
+    path("clusters/<slug:name>/clone/", clone.clone, name="cluster_clone"),
     path("clusters/<slug:name>/undo-restore/", restore.undo, name="undo_restore"),
     path("clusters/<slug:name>/recover/", recovery.recover, name="cluster_recover"),
     path(

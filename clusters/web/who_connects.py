@@ -5,13 +5,18 @@ answer and the hosts until the user enters one. Hidden fields tell the two cases
 so the rules also hold without JavaScript.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
 from django import forms
 from django.http import QueryDict
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.clients.advertising import (
+    find_open_address,
+    get_open_address,
+    is_open_address,
+)
 from clusters.core.clients.locations import ClientLocation
 from clusters.core.errors import Problem, field_problem
 from clusters.core.hosts.publishing import is_published_request
@@ -20,7 +25,6 @@ from clusters.core.provisioning.fields import CLUSTER_FIELDS
 from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK
 from clusters.core.text import say
-from clusters.core.tls.extra_names import parse_address
 from clusters.forms import request_fields
 
 ANSWER, ADDRESS = "who_connects", "bind_address"
@@ -47,7 +51,7 @@ class WhoConnects:
     def answer(self) -> str:
         if self.is_fixed:
             return ClientLocation.REMOTE
-        is_open = _is_open(self.entered or self.default)
+        is_open = is_open_address(self.entered or self.default)
         unchosen = ClientLocation.REMOTE if is_open else ClientLocation.MACHINE
         return self.chosen or unchosen
 
@@ -62,7 +66,7 @@ class WhoConnects:
             return self.entered
         if self.is_fixed:
             return ANY_ADDRESS if self.default == ANY_ADDRESS else LOOPBACK
-        if not self.chosen or self.is_remote == _is_open(self.default):
+        if not self.chosen or self.is_remote == is_open_address(self.default):
             return self.default
         return (self.is_remote and self.open_address) or LOOPBACK
 
@@ -74,9 +78,13 @@ class WhoConnects:
     @property
     def remote_addresses(self) -> str:
         """Return the addresses that other machines would dial, as far as known."""
-        if self.is_remote and _is_open(self.address) and self.address != ANY_ADDRESS:
+        if (
+            self.is_remote
+            and is_open_address(self.address)
+            and self.address != ANY_ADDRESS
+        ):
             return self.address
-        return ", ".join(dict.fromkeys(filter(None, map(_address_of, self.hosts))))
+        return ", ".join(dict.fromkeys(filter(None, map(get_open_address, self.hosts))))
 
     @property
     def shown_address(self) -> str:
@@ -146,23 +154,9 @@ def read_who_connects(
         chosen = ""
     is_unchanged = entered == default == LOOPBACK and not chosen
     is_closed = chosen and chosen != ClientLocation.REMOTE and not is_fixed
-    is_overruled = is_closed and _is_open(entered)
+    is_overruled = is_closed and is_open_address(entered)
     if entered == data.get(_ADDRESS_DEFAULT) or is_unchanged or is_overruled:
         entered = ""
     return WhoConnects(
         hosts=hosts, chosen=chosen, entered=entered, default=default, is_fixed=is_fixed
     )
-
-
-def find_open_address(hosts: Sequence[HostCandidate]) -> str:
-    """Return the hosts' address, 0.0.0.0 if they have several, or "" if unknown."""
-    addresses = set(map(_address_of, hosts))
-    return ANY_ADDRESS if len(addresses) > 1 else next(iter(addresses), "")
-
-
-def _address_of(host: HostCandidate) -> str:
-    return host.address if _is_open(host.address) else ""
-
-
-def _is_open(address: str) -> bool:
-    return bool(parse_address(address)) and not is_loopback(address)

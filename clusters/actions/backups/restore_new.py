@@ -58,7 +58,7 @@ def create_from_snapshot(
     """Start the create, with what the new cluster inherits from the snapshot's."""
     operation = create_cluster(actor, request)
     _copy_credentials(operation, row)
-    if takes_over_clients(row):
+    if takes_over_clients(row) and not request.clone:
         # A repeated request finds the schedule as a user has saved it since.
         unsaved = SnapshotSchedule.objects.filter(cluster=operation.cluster, version=0)
         for schedule in unsaved:

@@ -56,10 +56,9 @@ class SnapshotBody(StrictSerializer):
     )
 
 
-class RestoreBody(StrictSerializer):
-    """The restore target: a new cluster, or the source cluster (in place)."""
+class _NewClusterBody(StrictSerializer):
+    """What differs between a new cluster and the one whose data it gets."""
 
-    name = optional_text("Name of the new cluster to create from the snapshot.")
     hosts = optional_list(
         "Hosts of the new cluster. Default: those of the old cluster, if they still "
         "exist."
@@ -92,6 +91,19 @@ class RestoreBody(StrictSerializer):
         help_text="TLS for the new cluster. Default: on if the old one had it; only an "
         "uploaded snapshot can then do without.",
     )
+
+
+class CloneBody(_NewClusterBody):
+    """The clone's name, and the settings that differ from its source's."""
+
+    name = StrictCharField(help_text="Name of the clone.")
+    accept = optional_list("Codes of warnings to accept, such as `size_even`.")
+
+
+class RestoreBody(_NewClusterBody):
+    """The restore target: a new cluster, or the source cluster (in place)."""
+
+    name = optional_text("Name of the new cluster to create from the snapshot.")
     new_cas = StrictBooleanField(
         required=False,
         help_text="Create new CAs even if a destination has the original ones.",

@@ -27,6 +27,8 @@ OWN_SNAPSHOT = "own"
 RECORDED_SNAPSHOT = "recorded"
 # Likewise, but its source is a new snapshot of the running cluster.
 REWOUND_SNAPSHOT = "rewound"
+# Likewise, the snapshot that a clone takes of its source.
+CLONED_SNAPSHOT = "cloned"
 FILE_DAMAGED = say("The snapshot's file is damaged: its checksum does not match.")
 USE_A_COPY = say(
     "Try again: if a destination has a copy, the panel downloads it. Otherwise use "
@@ -64,6 +66,7 @@ class SnapshotReason(StrEnum):
     BEFORE_REWIND = "before_rewind"
     POINT_IN_TIME = "point_in_time"
     ANALYSIS = "analysis"
+    CLONE = "clone"
 
     @classmethod
     def parse(cls, stored: object) -> "SnapshotReason":
@@ -341,6 +344,7 @@ def reason_label(manifest: Manifest) -> Text:
         SnapshotReason.BEFORE_REWIND: say("source of a point-in-time snapshot"),
         SnapshotReason.POINT_IN_TIME: say("point in time"),
         SnapshotReason.ANALYSIS: say("for an analysis"),
+        SnapshotReason.CLONE: say("for a clone"),
         SnapshotReason.BEFORE_DELETE: say("before disconnecting")
         if manifest.external
         else say("before deletion"),

@@ -20,6 +20,7 @@ from clusters.core.reconfiguration.options import (
 )
 from clusters.core.reconfiguration.upgrades import retag_image
 from clusters.core.request import ClusterRequest
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 
 # The restore and the first start add some pages to the database.
@@ -110,7 +111,9 @@ def raised_quota(options: Options, snapshot_size: int) -> int | None:
     return max(1 << (snapshot_size * 5 // 4).bit_length(), OPTIONS[QUOTA].low)
 
 
-def snapshot_problems(request: ClusterRequest, manifest: Manifest) -> Iterator[Problem]:
+def snapshot_problems(
+    request: ClusterRequest | ClusterSpec, manifest: Manifest
+) -> Iterator[Problem]:
     """Yield problems if the cluster could not read the snapshot or accept writes."""
     wanted, written = (
         known_version(request.version),

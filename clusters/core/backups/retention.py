@@ -29,6 +29,7 @@ _SAFETY = (
     SnapshotReason.AFTER_RESTORE,
     SnapshotReason.RECOVERY,
     SnapshotReason.BEFORE_REWIND,
+    SnapshotReason.CLONE,
 )
 
 

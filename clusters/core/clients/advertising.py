@@ -13,6 +13,7 @@ from clusters.core.network.urls import is_ipv4, is_loopback, parse_url
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, MemberSpec
 from clusters.core.text import quote, say
+from clusters.core.tls.extra_names import parse_address
 
 _MAX_LABEL_LENGTH = 63
 _FIELD, _INVALID = "advertised_hosts", "advertised_host_invalid"
@@ -132,3 +133,17 @@ def get_container_name(spec: ClusterSpec, member: MemberSpec) -> str:
     """Return the member's unique name on its network; "" if DNS cannot resolve it."""
     name = spec.instance(member)
     return name if len(name) <= _MAX_LABEL_LENGTH else ""
+
+
+def find_open_address(hosts: Sequence[HostCandidate]) -> str:
+    """Return the hosts' address, 0.0.0.0 if they have several, or "" if unknown."""
+    addresses = set(map(get_open_address, hosts))
+    return ANY_ADDRESS if len(addresses) > 1 else next(iter(addresses), "")
+
+
+def get_open_address(host: HostCandidate) -> str:
+    return host.address if is_open_address(host.address) else ""
+
+
+def is_open_address(address: str) -> bool:
+    return bool(parse_address(address)) and not is_loopback(address)

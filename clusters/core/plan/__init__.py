@@ -91,6 +91,7 @@ class StepKind(StrEnum):
     EXAMINE_CLUSTER = "examine_cluster"
     CHECK_SOURCE = "check_source"
     COPY_SOURCE = "copy_source"
+    CLONE_SOURCE = "clone_source"
     HASH_SOURCE = "hash_source"
     RECHECK_SOURCE = "recheck_source"
     PROVE_COPY = "prove_copy"  # compares a migration's target with its source

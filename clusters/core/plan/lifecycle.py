@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from clusters.core.backups.manifest import CLONED_SNAPSHOT
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.drift import find_members_without_restart
 from clusters.core.health.lost_data import find_data_volume
@@ -42,6 +43,8 @@ def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         plan = with_early_path_check(plan)
     if steps := point_steps(spec, observed):
         plan = _with_written_snapshot(plan, steps)
+    if spec.snapshot == CLONED_SNAPSHOT:
+        plan = _with_source_snapshot(plan, spec)
     if spec.snapshot:  # it may carry alarms, or exceed the quota
         plan += in_sequence([verify_writes(spec)], after=plan)
     # Members that use a registry do not ask each other whether the cluster exists.
@@ -65,6 +68,15 @@ def _with_written_snapshot(plan: Plan, steps: list[Step]) -> Plan:
         if s.kind not in kinds
     )
     return (*ready, *writing, *rest)
+
+
+def _with_source_snapshot(plan: Plan, spec: ClusterSpec) -> Plan:
+    """Take a clone's snapshot after the hosts are checked, and before any change."""
+    checks = [step for step in plan if step.kind == StepKind.CHECK_HOST]
+    cause = say("the clone gets the source's current data")
+    step = Step(kind=StepKind.CLONE_SOURCE, target=spec.name, cause=cause)
+    rest = (replace(s, needs=(*s.needs, step.key)) for s in plan if s not in checks)
+    return (*checks, *in_sequence([step], after=checks), *rest)
 
 
 def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

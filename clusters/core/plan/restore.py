@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.backups.manifest import (
+    CLONED_SNAPSHOT,
     OWN_SNAPSHOT,
     RECORDED_SNAPSHOT,
     REWOUND_SNAPSHOT,
@@ -35,7 +36,9 @@ def with_snapshot(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
 
 
 def _get_source(request: Mapping[str, Any], default: str) -> str:
-    """Return a placeholder if the operation writes the snapshot of a `point`."""
+    """Return a placeholder if the operation writes the snapshot itself."""
+    if request.get("clone") and not default:  # a retry keeps the first one's data
+        return CLONED_SNAPSHOT
     if not request.get("point"):
         return default
     return RECORDED_SNAPSHOT if request["snapshot"] else REWOUND_SNAPSHOT

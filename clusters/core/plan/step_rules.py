@@ -125,6 +125,12 @@ STEPS: dict[str, StepRules] = {
         timeout_seconds=_COPY,
         is_preparation=True,
     ),
+    StepKind.CLONE_SOURCE: StepRules(
+        say("Take a snapshot of the source of {name}"),
+        _CHECKS,
+        timeout_seconds=_COPY,
+        is_preparation=True,
+    ),
     StepKind.HASH_SOURCE: StepRules(
         say("Hash the keys of the source of {name}"),
         _CHECKS,

@@ -35,6 +35,7 @@ _NO_CHANGES = frozenset(
     {
         *("cluster.create", "cluster.import", "cluster.connect", "cluster.take_over"),
         *("cluster.restore_as_new", "cluster.export_keys", "cluster.disconnect"),
+        "cluster.clone",
     }
 )
 

@@ -89,6 +89,8 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
     elif record.kind == StepKind.EXAMINE_CLUSTER:
         external = ExternalCluster.objects.get(cluster__operations=operation)
         store_examination(external, Examination.from_json(record.result))
+    elif record.kind == StepKind.CLONE_SOURCE:
+        _store_clone_source(operation, record)
     elif record.kind == StepKind.SAVE_RUNNING_DATA:
         # The next steps stop all members, and no health check runs meanwhile.
         Observation.expire(operation.cluster_name)
@@ -98,6 +100,16 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
     elif record.kind in _CHANGES_DEFINITION and operation.plan is not None:
         _save_definition(operation, record, get_planned_spec(operation))
     store_migration_result(operation, record)
+
+
+def _store_clone_source(operation: Operation, record: StepRecord) -> None:
+    """Store the snapshot, and the panel's password as of that snapshot."""
+    clone = Cluster.objects.filter(operations=operation)
+    clone.update(snapshot=record.result["key"])
+    source = Cluster.objects.filter(pk=operation.request["clone"]["cluster_uuid"])
+    for encrypted in source.values_list("sealed_login", flat=True):
+        if encrypted:
+            clone.update(sealed_login=encrypted)
 
 
 def discard_new_members(operation: Operation) -> None:

@@ -17,6 +17,7 @@ from clusters.engine.job import Job
 from clusters.engine.operations.rollback_skips import execute_unless_skipped
 from clusters.engine.steps import (
     change_checks,
+    clone_source,
     connect,
     discovery,
     dns,
@@ -104,6 +105,7 @@ HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.COMMIT_DATA: restore.CommitRestore(),
     StepKind.CHECK_SOURCE: migration_source.CheckSource(),
     StepKind.COPY_SOURCE: migration_source.CopySource(),
+    StepKind.CLONE_SOURCE: clone_source.CloneSource(),
     StepKind.HASH_SOURCE: migration_source.HashSource(),
     StepKind.RECHECK_SOURCE: migration_source.RecheckSource(),
     StepKind.PROVE_COPY: migration_target.ProveCopy(),

@@ -15,6 +15,7 @@ from django.db.models.functions import Now
 
 from clusters.core import epochs
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.backups.clone import describe_clone
 from clusters.core.backups.key_import import summarize_import
 from clusters.core.external.maintenance import describe_result
 from clusters.core.health.write_blockers import WRITES_BLOCKED
@@ -48,7 +49,7 @@ from clusters.engine.hosts.inspection import inspect_hosts
 from clusters.engine.job import Backends
 from clusters.engine.keyspace.counts import count_after_operation
 from clusters.engine.operations import log_lines
-from clusters.engine.operations.client_advice import advise_clients
+from clusters.engine.operations.client_advice import advise_clients, find_cloned
 from clusters.engine.operations.definition import (
     discard_new_members,
     discard_unused_authorities,
@@ -273,6 +274,7 @@ def _build_end_entry(
             or _advise_spread(row)
             or _describe_access(row)
             or describe_stop_or_start(row)
+            or _describe_clone(row)
             or row.rules.success
             or _describe_key_restore(row)
             or summarize_repair(row)
@@ -347,6 +349,10 @@ def _describe_access(row: Operation) -> Text:
     """Return where clients reach the cluster after a change of the bind address."""
     is_bind = row.kind == OperationKind.BIND
     return Text.from_json(row.request["result"]) if is_bind else NOTHING
+
+
+def _describe_clone(row: Operation) -> Text:
+    return describe_clone(copied) if (copied := find_cloned(row)) else NOTHING
 
 
 def _describe_key_restore(row: Operation) -> Text:

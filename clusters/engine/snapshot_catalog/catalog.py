@@ -98,7 +98,7 @@ class SnapshotCatalog:
     def find_by_operation(self, operation: str, cluster_name: str) -> Manifest | None:
         """Return the snapshot that an operation has finished, on any worker.
 
-        Only a migration can write other snapshots of this cluster meanwhile.
+        Only a migration or a clone can write other snapshots of it meanwhile.
         """
         return self.find_by_writer(operation, self.cluster_uuid(cluster_name))
 
@@ -349,6 +349,8 @@ class SnapshotCatalog:
         }
         migrations = ClusterMigration.objects.filter(operation__in=running)
         busy |= set(map(str, migrations.values_list("source", flat=True)))
+        clones = running.filter(request__has_key="clone")
+        busy |= {one.request["clone"]["cluster_uuid"] for one in clones.defer("plan")}
         downloading = Snapshot.objects.to_download()
         for key in unfinished - set(downloading.values_list("key", flat=True)):
             if key.partition("/")[0] not in busy:

@@ -18,7 +18,6 @@ from clusters.core.migration.options import read_options
 from clusters.core.outcome import Done, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.text import say, with_details
-from clusters.engine import wiring
 from clusters.engine.checkup.external import read_external_evidence
 from clusters.engine.external.advice import external_advice
 from clusters.engine.job import Job
@@ -31,7 +30,7 @@ from clusters.engine.steps.migration_target import (
     differs_error,
 )
 from clusters.engine.steps.restore_state import get_source_snapshot, get_step_result
-from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot
+from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot, as_source
 from clusters.etcd.keyspace.digest import digest_keys, read_pages
 from clusters.models import Cluster, Operation
 from clusters.models.history import load_history
@@ -82,7 +81,7 @@ class CopySource(TakeSnapshot):
 
     def observe(self, job: Job) -> SnapshotState:
         with _reading_source(job) as source:
-            return super().observe(_as_source(job, source))
+            return super().observe(as_source(job, source))
 
     def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
         with _reading_source(job) as source:
@@ -90,14 +89,14 @@ class CopySource(TakeSnapshot):
             if observed.taken is None and not (member and member.serves):
                 _open(source).close()  # it raises the reason, such as a wrong password
                 raise no_quorum_error()
-            outcome = super().evaluate(_as_source(job, source), observed)
+            outcome = super().evaluate(as_source(job, source), observed)
             if observed.taken is None or not isinstance(outcome, Done):
                 return outcome
             return replace(outcome, result=_accept_copy(job, source, observed.taken))
 
     def apply(self, job: Job, observed: SnapshotState) -> None:
         with _reading_source(job) as source:
-            super().apply(_as_source(job, source), observed)
+            super().apply(as_source(job, source), observed)
 
 
 class HashSource(StepHandler):
@@ -207,13 +206,6 @@ def _is_rehearsal(job: Job) -> bool:
 
 def _open(source: Cluster) -> "KeySession":
     return prepare_session(source)(NUL)
-
-
-def _as_source(job: Job, source: Cluster) -> Job:
-    """Add the step to the operation's ID, since a restore saves other snapshots too."""
-    spec, tagged = source.to_spec(), f"{job.operation}/{job.step.kind}"
-    backends = wiring.build_backends(spec)
-    return replace(job, spec=spec, backends=backends, operation=tagged)
 
 
 def _check_applications(source: Cluster) -> Evidence:

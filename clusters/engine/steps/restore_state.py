@@ -9,6 +9,7 @@ from django.db.models import Max, QuerySet
 from django.utils import timezone
 
 from clusters.core.backups.manifest import (
+    CLONED_SNAPSHOT,
     OWN_SNAPSHOT,
     RECORDED_SNAPSHOT,
     REWOUND_SNAPSHOT,
@@ -37,6 +38,7 @@ TAKEN_BY = {
     OWN_SNAPSHOT: StepKind.TAKE_OFFLINE_SNAPSHOT,
     RECORDED_SNAPSHOT: StepKind.REWIND_SNAPSHOT,
     REWOUND_SNAPSHOT: StepKind.REWIND_SNAPSHOT,
+    CLONED_SNAPSHOT: StepKind.CLONE_SOURCE,
     SOURCE_SNAPSHOT: StepKind.COPY_SOURCE,
     TESTED_SOURCE_SNAPSHOT: StepKind.COPY_SOURCE,
     PRE_RESTORE_DATA: StepKind.SAVE_PREVIOUS_DATA,

@@ -30,6 +30,7 @@ from clusters.core.plan import StepKind
 from clusters.core.quantities import DISK_NEEDED, format_in_unit, get_unit_name
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
+from clusters.engine import wiring
 from clusters.engine.auth.errors import UNANSWERED, get_auth_error
 from clusters.engine.backups.member_hashes import (
     compare_hashes,
@@ -198,6 +199,17 @@ def find_room_failure(job: Job, reason: SnapshotReason) -> Failed | None:
     free = catalog.make_room(needed)
     return disk_full_failure(needed, free) if free < needed else None
 
+def as_source(job: Job, source: Cluster) -> Job:
+    """Return the job as one on another cluster, whose members may have equal names."""
+    spec = source.to_spec()
+    backends, tagged = wiring.build_backends(spec), tag_operation(job)
+    return replace(job, spec=spec, backends=backends, operation=tagged, reports={})
+
+
+def tag_operation(job: Job) -> str:
+    """Add the step to the operation's ID, since a restore saves other snapshots too."""
+    return f"{job.operation}/{job.step.kind}"
+
 
 def _read_watermark(name: str) -> RevisionWatermark:
     last = Observation.objects.filter(cluster__name=name).first()
@@ -216,6 +228,8 @@ def _reason(job: Job) -> SnapshotReason:
         return SnapshotReason.BEFORE_REWIND
     if job.step.kind == StepKind.COPY_SOURCE:
         return SnapshotReason.BEFORE_CHANGE
+    if job.step.kind == StepKind.CLONE_SOURCE:
+        return SnapshotReason.CLONE
     rows = Operation.objects.values_list("kind", "via", "request")
     kind, via, request = rows.get(pk=job.operation)
     for reason in (SnapshotReason.AFTER_RESTORE, SnapshotReason.ANALYSIS):

@@ -39,6 +39,7 @@ from clusters.management.prompts import read_confirmation, with_accepted_warning
 from clusters.management.restore_arguments import (
     add_keep_revision,
     add_settings_arguments,
+    new_cluster_lines,
     parse_restore_settings,
 )
 from clusters.management.restore_command import RestoreCommand
@@ -266,13 +267,8 @@ class Command(RestoreCommand):
         self.report_client_notes(args, notes)
 
     def _describe(self, args: Namespace, preview: RestorePreview) -> None:
-        if args.json:
-            return
-        values = asdict(preview) | {"hosts": ", ".join(preview.hosts)}
-        template = _("%(name)s: size %(size)s, etcd %(version)s, on %(hosts)s.")
-        self.print_line(template % values)
-        self.print_line(preview.tls_note)
-        self.print_line(preview.reachability)
+        for line in () if args.json else new_cluster_lines(preview):
+            self.print_line(line)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s serves the data of the snapshot.") % progress.cluster)

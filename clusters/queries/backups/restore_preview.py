@@ -1,7 +1,7 @@
 """The validated request for a restore as a new cluster, and its preview."""
 
 import uuid
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from clusters.core.auth.restore import restart_clients_warning
@@ -42,7 +42,7 @@ class RestorePreview:
     """The cluster that a restore would create. `cas` is a RestoredCas."""
 
     keys_now: int | None = None
-    keys_afterwards: int
+    keys_afterwards: int | None
     name: str
     size: int
     version: str
@@ -93,15 +93,22 @@ def preview_restore(
 
     `data_of` names the cluster whose revision was chosen; newer data is then expected.
     """
-    row, candidates = get_snapshot(snapshot_id), host_candidates()
+    row = get_snapshot(snapshot_id)
     request = build_restore_request(row, name, hosts, accept, settings)
+    chosen = () if data_of else snapshot_warnings(row)
+    return preview_request(row, request, (*chosen, *successor_notes(row, data_of)))
+
+
+def preview_request(
+    row: Snapshot, request: ClusterRequest, notes: Iterable[Problem]
+) -> RestorePreview:
+    """Describe the cluster of a request for that snapshot, and report the notes."""
+    candidates = host_candidates()
     with_hosts = with_default_host(request, candidates)
     spec = build_spec(with_hosts, candidates, discovery_resources())
     if problems := name_problems(spec.name):
         raise SpecError(problems)
-    chosen = () if data_of else snapshot_warnings(row)
-    notes = successor_notes(row, data_of)
-    report_advisory((*request_warnings(request), *chosen, *notes))
+    report_advisory((*request_warnings(request), *notes))
     tls = tls_of_request(row, request)
     return RestorePreview(
         keys_afterwards=row.manifest["keys"],

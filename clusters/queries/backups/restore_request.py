@@ -9,13 +9,13 @@ from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.backups.restore_version import choose_restore_version
 from clusters.core.etcd.releases import known_version
 from clusters.core.etcd.topology import FIRST_PORT, LAST_PORT
+from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.hosts.default_host import choose_default_host
 from clusters.core.reconfiguration.options import QUOTA, Options
-from clusters.core.request import ClusterRequest
+from clusters.core.request import ClusterRequest, capabilities_of
 from clusters.core.spec import ClusterSpec
 from clusters.models import Cluster, Host, Operation, Snapshot
 from clusters.queries.backups.restore_tls import RestoredCas, default_tls
-from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.hosts.candidates import host_candidates
 
 # Fields inherited from a manifest, with their types: manifests are untrusted.
@@ -47,6 +47,8 @@ def request_from_snapshot(
         if isinstance(create.get(field), kind)
     }
     host_names = tuple(hosts) or _existing_hosts(inherited.get("hosts", ()))
+    if inherited.keys() & SETTINGS and not _runs_containers(host_names):
+        inherited = {k: v for k, v in inherited.items() if k not in SETTINGS}
     if manifest.external:
         inherited["options"] = _with_fitting_quota(inherited.get("options", {}), row)
     if manifest.uploaded or manifest.external:
@@ -73,9 +75,14 @@ def request_from_snapshot(
     )
 
 
-def default_request(snapshot_id: UUID | str) -> ClusterRequest:
+def _runs_containers(hosts: Sequence[str]) -> bool:
+    candidates = host_candidates()
+    names = hosts or [choose_default_host(candidates.values())]
+    return capabilities_of(candidates[n] for n in names if n in candidates).containers
+
+
+def default_request(row: Snapshot) -> ClusterRequest:
     """Return the request that applies if the user changes nothing."""
-    row = get_snapshot(snapshot_id)
     return request_from_snapshot(row, row.cluster_name, (), ())
 
 

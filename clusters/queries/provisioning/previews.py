@@ -155,7 +155,8 @@ def report_compaction_default(request: ClusterRequest) -> None:
 
     The options of a store or a restored cluster are not the caller's choice.
     """
-    if not (request.serves or request.snapshot or auto_compacts(request.options)):
+    inherits = request.snapshot or request.clone
+    if not (request.serves or inherits or auto_compacts(request.options)):
         report_advisory([NO_COMPACTION])
 
 

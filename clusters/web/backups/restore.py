@@ -39,6 +39,7 @@ from clusters.web.responses import (
 
 # Each choice of `when`, and the parameter that it needs.
 _WHEN = {
+    "now": "",
     "newest": "",
     "delete": "",
     "revision": "revision",
@@ -159,7 +160,9 @@ def _render_form(
         "name": snapshot.cluster,
         "snapshot": snapshot,
         "chooser": chooser,
-        "new": restore_as_new.form_context(request, snapshot, error, cautions),
+        "new": restore_as_new.form_context(
+            request, row, snapshot.cluster, error, cautions
+        ),
         "in_place": in_place and choices_context(request, in_place.problems),
         "client_notes": restore_notes(in_place.name) if in_place else (),
         "lost": in_place.lost if in_place else "",
@@ -195,11 +198,15 @@ def chooser_context(
     when = "snapshot" if shown else when
     # A cluster that serves has newer data than any that is stored.
     serves = bool(cluster and observed_facts(cluster).get("serving"))
-    has_newest_data = serves and when in {"newest", "delete"}
+    has_newest_data = serves and when in {"now", "newest", "delete"}
     goal = _choose_goal(request, cluster, has_newest_data=has_newest_data)
     when_back = "time" if serves else "newest"
+    when_copy = "now" if serves else "newest"
+    if when == "now" and not (cluster and goal == "copy"):
+        when = "delete"
     if when == "delete" and goal != "keys":
-        when = when_back if params.get("goal") == "back" else "newest"
+        usual = {"back": when_back, "copy": when_copy}
+        when = usual.get(params.get("goal", ""), "newest")
     what, where = _GOALS[goal]
     if has_newest_data and not params and request.method != "POST":
         goal, when = "", "delete"
@@ -217,9 +224,10 @@ def chooser_context(
         "where": where,
         "goal": goal,
         "when_back": when_back,
+        "when_copy": when_copy,
         "offers_new": goal == "copy",
         "offers_in_place": goal == "back",
-        "offers_snapshot": serves and goal == "copy" and when == "newest",
+        "offers_clone": serves and goal == "copy" and when == "newest",
         "prefix": params.get("prefix", ""),
         "history": shown.id if shown and is_reused else params.get("history", ""),
         "snapshots": snapshots,

@@ -8,6 +8,7 @@ from django.utils.translation import gettext as _
 
 from clusters import queries
 from clusters.core.backups.restore_settings import RestoreSettings, raised_quota
+from clusters.core.clients.advertising import find_open_address
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.etcd.options import OPTIONS, OTHER_FIELD, OTHER_OPTIONS
 from clusters.core.etcd.other_flags import REFUSED
@@ -28,7 +29,6 @@ from clusters.queries.backups.restore_tls import (
     default_tls,
     needs_password,
 )
-from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.previews import ClusterEvaluation
 from clusters.queries.texts import translate
@@ -37,7 +37,6 @@ from clusters.web.tls_default import OFF, SHOWN_DEFAULT, with_tls_default
 from clusters.web.who_connects import (
     ADDRESS,
     WhoConnects,
-    find_open_address,
     read_who_connects,
     who_connects_fields,
 )
@@ -105,7 +104,7 @@ def read_form(request: HttpRequest, row: Snapshot | None) -> tuple[str, dict[str
     """
     data: QueryDict = request.POST
     if row:
-        default, candidates = default_request(row.pk), host_candidates()
+        default, candidates = default_request(row), host_candidates()
         who = _read_who_connects(request, default, candidates)
         if who.problems:
             raise SpecError(who.problems)
@@ -120,17 +119,21 @@ def read_form(request: HttpRequest, row: Snapshot | None) -> tuple[str, dict[str
 
 def form_context(
     request: HttpRequest,
-    snapshot: queries.SnapshotRow,
+    row: Snapshot,
+    source: str,
     error: SpecError | ConflictError | None,
     known: Iterable[Problem] = (),
+    notes: Iterable[Problem] | None = None,
 ) -> dict[str, Any]:
-    """Return the form with the snapshot's defaults, or as submitted with errors."""
-    default, row = default_request(snapshot.id), get_snapshot(snapshot.id)
-    environment = queries.load_environment()
-    quota = raised_quota(default.options, snapshot.size)
+    """Return the form with the snapshot's defaults, or as submitted with errors.
+
+    `source` is the cluster that was asked for. After a cut-over, the row is another's.
+    """
+    default, environment = default_request(row), queries.load_environment()
+    quota = raised_quota(default.options, row.size)
     options = {**default.options, **({QUOTA: quota} if quota else {})}
     values: dict[str, Any] = {
-        "name": _new_name(snapshot),
+        "name": _new_name(row, source),
         "version": default.version,
         "size": default.size,
         **{PREFIX + name: text for name, text in option_texts(options).items()},
@@ -152,7 +155,7 @@ def form_context(
     warnings = {problem.code: False for problem in known}
     warnings |= {problem.code: False for problem in problems if problem.can_accept}
     warnings |= dict.fromkeys(data.getlist("accept"), True)
-    notes = successor_notes(row, snapshot.cluster)
+    notes = successor_notes(row, source) if notes is None else notes
     return {
         "form": form,
         "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
@@ -160,7 +163,9 @@ def form_context(
         "hosts": _host_choices(who, environment.offers),
         "who": who,
         "reachability": found.plan.reachability if found.plan else "",
-        "tls": _tls_choices(data, snapshot),
+        "tls": _tls_choices(data, row),
+        "has_users": row.manifest["authentication"],
+        "has_hosts": bool(default.hosts),
         "notes": [(p.code, translate(p.text)) for p in notes],
         "raised_quota": None if _was_sent(request) else quota,
         "warnings": list(warnings.items()),
@@ -228,15 +233,14 @@ def _evaluate(
     return queries.evaluate_cluster(request, environment)
 
 
-def _tls_choices(data: QueryDict, snapshot: queries.SnapshotRow) -> dict[str, Any]:
+def _tls_choices(data: QueryDict, row: Snapshot) -> dict[str, Any]:
     """Return the CAs that the new cluster gets, and what the user may change."""
-    row = get_snapshot(snapshot.id)
     tls = default_tls(row, "")
     has_tls = tls.cas != RestoredCas.NONE
     return {
         "note": translate(tls.reason),
         "password_note": translate(PASSWORD_NEEDED) if needs_password(row) else "",
-        "is_optional": snapshot.uploaded or not has_tls,
+        "is_optional": row.manifest.get("uploaded") or not has_tls,
         "is_on": bool(data.get("tls")),
         "shown_default": data.get(SHOWN_DEFAULT, ""),
         "keeps_cas": tls.cas == RestoredCas.SAME,
@@ -263,9 +267,8 @@ def _was_sent(request: HttpRequest) -> bool:
     }
 
 
-def _new_name(snapshot: queries.SnapshotRow) -> str:
+def _new_name(row: Snapshot, name: str) -> str:
     """Suggest a free name; an uploaded snapshot keeps its cluster's if available."""
-    name = snapshot.cluster
-    if snapshot.uploaded and not queries.is_taken(name):
+    if row.manifest.get("uploaded") and not queries.is_taken(name):
         return name
     return queries.free_name(name[:36])

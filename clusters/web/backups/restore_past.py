@@ -43,6 +43,7 @@ from clusters.queries.backups.rewind import RewindPreview, find_subject, list_hi
 from clusters.queries.backups.snapshots import get_snapshot, source_row
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
+from clusters.web.backups.clone import clone_context
 from clusters.web.backups.restore import (
     cautions_context,
     choices_context,
@@ -70,6 +71,9 @@ def restore(request: HttpRequest, name: str) -> HttpResponse:
         return redirect(f"{page}?{params.urlencode()}")
     failure: SpecError | ConflictError | None = None
     context: dict[str, Any] = {"name": name, "chooser": chooser, "cautions": ()}
+    if chooser["when"] == "now" and request.method != "POST":
+        context |= clone_context(request, name)  # its form is sent to the Clone page
+        return render(request, "snapshots/restore.html", context)
     typed = {"time": chooser["at"], "revision": chooser["revision"]}
     is_incomplete = not chooser["goal"] or typed.get(chooser["when"]) == ""
     if request.method != "POST" and is_incomplete:
@@ -135,6 +139,7 @@ def _preview_context(
 ) -> dict[str, Any]:
     last = chooser.get("last_delete")
     wanted: dict[str, Any] = {
+        "now": {"at": "latest"},
         "newest": {"at": "latest"},
         "delete": {"revision": last.before} if last else {"at": "latest"},
         "time": {"at": chooser["at"]},
@@ -169,7 +174,9 @@ def _preview_context(
     if row and snapshot and chooser["where"] == "new":
         chosen = list(as_new_warnings(row, past))
         context |= cautions_context([*warnings, *chosen])
-        context["new"] = restore_as_new.form_context(request, snapshot, failure, chosen)
+        context["new"] = restore_as_new.form_context(
+            request, row, snapshot.cluster, failure, chosen
+        )
         context["key_counts"] = translate(
             describe_new_cluster_keys(past.keys_afterwards)
         )

@@ -17,7 +17,7 @@ from clusters.core.provisioning.fields import CLUSTER_FIELDS, FieldKind
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import BootstrapMode
 from clusters.forms import option_texts
-from clusters.models import Operation, Store
+from clusters.models import Cluster, Operation, Snapshot, Store
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress, cluster_page, store_list
 from clusters.queries.backups.rewind import find_rewound_snapshot
@@ -113,7 +113,7 @@ def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
         return (Link(words=label, address=address),) if address else ()
     if operation.kind != OperationKind.CREATE or not operation.can_retry:
         return ()
-    return (*_store_links(operation), _edit_link(operation))
+    return (*_store_links(operation), *_edit_links(operation))
 
 
 def new_store_links(request: HttpRequest, operation: OperationProgress) -> list[Link]:
@@ -153,12 +153,33 @@ def _space_links(name: str) -> Iterator[Link]:
         yield Link(words=remedy.link_label, address=remedy.link)
 
 
-def _edit_link(operation: OperationProgress) -> Link:
+def _edit_links(operation: OperationProgress) -> Iterator[Link]:
     request = Operation.objects.values_list("request", flat=True).get(pk=operation.id)
+    if request.get("clone") or request.get("snapshot"):  # the create form has no data
+        yield from _copy_links(request)
+        return
     address = f"{reverse('cluster_create')}?{urlencode({'from': operation.id})}"
     if request.get("serves"):
         address = f"{reverse('store_new')}?{urlencode(_store_form_values(request))}"
-    return Link(words=_("Edit and try again"), address=address)
+    yield Link(words=_("Edit and try again"), address=address)
+
+
+def _copy_links(request: Mapping[str, Any]) -> Iterator[Link]:
+    """Yield the form of a clone or a restore, if its source still exists."""
+    label = _("Choose other settings…")
+    if clone := request.get("clone"):
+        for source in Cluster.objects.filter(pk=clone["cluster_uuid"]):
+            yield Link(
+                words=label, address=reverse("cluster_clone", args=[source.name])
+            )
+        return
+    for row in Snapshot.objects.filter(key=request["snapshot"], deleted_at=None):
+        address = f"{reverse('snapshot_restore', args=[row.pk])}?goal=copy"
+        if point := request.get("point"):
+            query = {"goal": "copy", "revision": point["revision"], "history": row.pk}
+            page = reverse("cluster_restore", args=[row.cluster_name])
+            address = f"{page}?{urlencode(query)}"
+        yield Link(words=label, address=address)
 
 
 def _store_form_values(request: Mapping[str, Any]) -> dict[str, str]:

@@ -133,7 +133,7 @@ def test_new_panel_verifies_and_restores_the_snapshot_of_a_disconnected_cluster(
     assert actions.fetch_snapshot(ACTOR, row.pk).wanted_here
     sync_destinations()
     assert finish(actions.verify_snapshot(ACTOR, row.pk)).state == "succeeded"
-    assert default_request(row.pk).size == 3
+    assert default_request(row).size == 3
     client = open_client("127.0.0.1", restore(finish, row), 30.0)
     assert client.get("a")[0] == b"1"
     client.close()

@@ -74,7 +74,7 @@ chooser?.addEventListener("change", ({ target }) => {
   hasChosen ||= target.name === "when";
   if (target.name !== "goal") return;
   const isUsual = when.value === "newest" || (when.value === "time" && !at.value.trim());
-  if (when.value === "delete" || (isUsual && !hasChosen)) when.value = target.dataset.when;
+  if (["delete", "now"].includes(when.value) || (isUsual && !hasChosen)) when.value = target.dataset.when;
 });
 // A browser restores edits on Back or on a reload, without an event.
 window.addEventListener("pageshow", () => {

@@ -14,7 +14,7 @@ async function preview(form) {
   const body = new FormData(form);
   body.set("way", "preview");
   const { signal } = (request = new AbortController());
-  const response = await fetch(location.href, { method: "POST", body, signal }).catch(() => null);
+  const response = await fetch(form.action, { method: "POST", body, signal }).catch(() => null);
   const html = await response?.text().catch(() => null);
   if (signal.aborted) return;
   const page = new DOMParser().parseFromString(html ?? "", "text/html");
