@@ -61,6 +61,7 @@ ACTION_NAMES = (
     "change_schedule",
     "change_store",
     "change_user",
+    "clone_cluster",
     "create_cluster",
     "create_managed_store",
     "create_token",

@@ -203,7 +203,7 @@ def get_exclusion_reason(kind, border, mode):
     migrating = {
         *(StepKind.CHECK_SOURCE, StepKind.COPY_SOURCE, StepKind.HASH_SOURCE),
         *(StepKind.RECHECK_SOURCE, StepKind.PROVE_COPY, StepKind.ESTIMATE_PAUSE),
-        StepKind.TIME_RESTORE,
+        *(StepKind.TIME_RESTORE, StepKind.CLONE_SOURCE),
     }
     if kind in {StepKind.EXAMINE_CLUSTER, *writing, *rewinding, *migrating}:
         return "it needs real etcd: a scenario or a sequence kills its worker"

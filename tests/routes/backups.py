@@ -28,6 +28,7 @@ row("changes/", get(VIEWER))
 row("restore/",
     form(OPERATOR, "cluster.restore", {**_IN_PLACE, "shown": 1},
         prepare=given.with_timed_revision))
+row("clone/", form(OPERATOR, "cluster.clone", {"name": "b", "size": 3}))
 row("restore-keys/",
     form(OPERATOR, "cluster.restore_keys", {"which": "missing", "revision": 1},
         query="?prefix=a&snapshot={snapshot_id}"))
@@ -43,6 +44,7 @@ row("snapshots/", get(VIEWER), post(OPERATOR, "snapshot.take"))
 row("drill/", get(VIEWER),
     post(OPERATOR, "cluster.drill", prepare=given.at_destination))
 row("restore-window/", get(VIEWER))
+row("clone/", post(OPERATOR, "cluster.clone", {"name": "b"}), token=Token.REFUSED)
 row("restore/",
     post(OPERATOR, "cluster.restore_keys", {"at": "latest", "prefix": "a"}))
 row("snapshots/schedule/", get(VIEWER),

@@ -373,6 +373,9 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(restores.clone, "create delete", arguments=CLONEABLE, weight=1),
     StepDefinition(
+        restores.clone_current, "create delete", interruptions=(*WORKER, "cancel")
+    ),
+    StepDefinition(
         restores.delete,
         "delete create",
         (has_space,),

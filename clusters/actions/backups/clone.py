@@ -29,6 +29,7 @@ from clusters.models.takeovers import require_not_taken_over
 from clusters.queries.backups.clone import (
     build_clone_request,
     clone_notes,
+    find_final_snapshot,
     predict_snapshot,
 )
 from clusters.queries.backups.restore_preview import RestorePreview, preview_request
@@ -87,9 +88,15 @@ def preview_clone(
     """Describe the clone, or raise the error with which it would be refused."""
     cluster = _find_fresh(source)
     row = check_source(cluster, name)
-    request = build_clone_request(row, name, hosts, accept, settings)
+    request = build_clone_request(cluster, row, name, hosts, accept, settings)
     preview = preview_request(row, request, clone_notes(cluster, row, settings))
-    return replace(preview, keys_afterwards=count_keys_now(actor, source))
+    return replace(preview, keys_afterwards=count_source_keys(actor, cluster))
+
+
+def count_source_keys(actor: Actor, source: Cluster) -> int | None:
+    if final := find_final_snapshot(source):
+        return int(final.manifest["keys"])
+    return count_keys_now(actor, source.name)
 
 
 def check_source(source: Cluster, name: str) -> Snapshot:
@@ -98,7 +105,7 @@ def check_source(source: Cluster, name: str) -> Snapshot:
     running = get_active_operation(source.name)
     if running and (running.rules.is_disruptive or running.rules.changes_keys):
         require_idle(source.name)
-    if observed_facts(source).get("serving") == 0:
+    if observed_facts(source).get("serving") == 0 and not source.to_spec().is_stopped:
         raise no_quorum_error(source.name, name)
     return predict_snapshot(source)
 
@@ -120,7 +127,7 @@ def _start(
     settings: RestoreSettings,
 ) -> Operation:
     row = check_source(source, name)
-    request = build_clone_request(row, name, hosts, accept, settings)
+    request = build_clone_request(source, row, name, hosts, accept, settings)
     notes = tuple(clone_notes(source, row, settings))
     require_accepted(actor, notes, [note.code for note in notes])
     add_details(clone=None, source=source.name)

@@ -89,8 +89,6 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
     elif record.kind == StepKind.EXAMINE_CLUSTER:
         external = ExternalCluster.objects.get(cluster__operations=operation)
         store_examination(external, Examination.from_json(record.result))
-    elif record.kind == StepKind.CLONE_SOURCE:
-        _store_clone_source(operation, record)
     elif record.kind == StepKind.SAVE_RUNNING_DATA:
         # The next steps stop all members, and no health check runs meanwhile.
         Observation.expire(operation.cluster_name)
@@ -99,11 +97,14 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
         rows.update(pause_actor=operation.actor_name)
     elif record.kind in _CHANGES_DEFINITION and operation.plan is not None:
         _save_definition(operation, record, get_planned_spec(operation))
+    _store_clone_source(operation, record)
     store_migration_result(operation, record)
 
 
 def _store_clone_source(operation: Operation, record: StepRecord) -> None:
     """Store the snapshot, and the panel's password as of that snapshot."""
+    if record.kind != StepKind.CLONE_SOURCE:
+        return
     clone = Cluster.objects.filter(operations=operation)
     clone.update(snapshot=record.result["key"])
     source = Cluster.objects.filter(pk=operation.request["clone"]["cluster_uuid"])

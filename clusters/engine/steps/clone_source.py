@@ -2,6 +2,8 @@
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from clusters.core.backups.clone import no_quorum_error, source_gone_error
@@ -17,9 +19,10 @@ from clusters.engine.steps.snapshots import (
     SnapshotState,
     TakeSnapshot,
     as_source,
-    tag_operation,
+    with_step_tag,
 )
 from clusters.models import Cluster, Operation
+from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS
 
 # It outlasts an election, and the restart of a member.
 PATIENCE_SECONDS = 15.0
@@ -30,12 +33,12 @@ class CloneSource(TakeSnapshot):
     """Take a snapshot, stored as the source's, from a member that serves.
 
     Such a member has just answered a linearizable read, so it has applied every write
-    that was acknowledged before the request.
+    that was acknowledged before the request. A stopped source's volumes are read.
     """
 
     def observe(self, job: Job) -> SnapshotState:
         catalog, uuid = job.backends.catalog, _read_request(job)["cluster_uuid"]
-        if taken := catalog.find_by_writer(tag_operation(job), uuid):
+        if taken := catalog.find_by_writer(with_step_tag(job).operation, uuid):
             return SnapshotState(taken=taken)  # the source may be gone by now
         with _reading_source(job) as source:
             return super().observe(source)
@@ -47,19 +50,33 @@ class CloneSource(TakeSnapshot):
             return super().evaluate(job, observed)
         with _reading_source(job) as source:
             member = observed.source and observed.reports[observed.source.name]
-            outcome = super().evaluate(source, observed) if member else None
+            is_offline = not member and source.spec.is_stopped
+            has_data = member or is_offline
+            outcome = super().evaluate(source, observed) if has_data else None
             if isinstance(outcome, Failed):
                 raise BackendError(
                     outcome.why, code=outcome.code, advice=outcome.advice
                 )
-            if not (member and member.serves):
+            if not (is_offline or (member and member.serves)):
                 error = no_quorum_error(source.spec.name, job.spec.name)
                 raise Unavailable(error.text, code=error.code, advice=error.advice)
             return outcome
 
     def apply(self, job: Job, observed: SnapshotState) -> None:
         with _reading_source(job) as source:
-            super().apply(source, observed)
+            guard = job.guard if observed.source else partial(_require_stopped, source)
+            guard()
+            super().apply(replace(source, guard=guard), observed)
+
+
+def _require_stopped(source: Job) -> None:
+    """Also check the lease. The volumes of members that have started are changing."""
+    source.guard()
+    cluster = Cluster.objects.get(name=source.spec.name)
+    active = cluster.operations.filter(state__in=ACTIVE_STATES)
+    if active.exclude(kind__in=READ_ONLY_KINDS) or not cluster.to_spec().is_stopped:
+        text = say("{name} was just changed by another request.", name=cluster.name)
+        raise Unavailable(text, code="changed_meanwhile")
 
 
 def _read_request(job: Job) -> Mapping[str, Any]:
@@ -102,6 +119,8 @@ def _hiding_source() -> Iterator[None]:
 
 def _check_copy(job: Job, taken: Manifest) -> None:
     """Raise if it may lack writes, or if the source has changed since the request."""
+    if not taken.has_quorum:
+        raise no_quorum_error(taken.cluster, job.spec.name)
     if not taken.is_consistent:
         raise BackendError(
             say("The members of {name} have different data.", name=taken.cluster),

@@ -30,7 +30,7 @@ from clusters.engine.steps.restore_state import (
     require_no_quorum,
     with_old_members,
 )
-from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot
+from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot, with_step_tag
 from clusters.models import Cluster, Snapshot
 from clusters.models.history import load_history
 
@@ -207,11 +207,6 @@ def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
     folder = job.backends.catalog.folder
     lacks_writes = is_behind(saved, rival) or has_diverged(folder, saved, rival)
     return folder.manifest(rival.source.key) if lacks_writes else None
-
-
-def with_step_tag(job: Job) -> Job:
-    """Add the step to the operation ID, since one operation saves several snapshots."""
-    return replace(job, operation=f"{job.operation}/{job.step.kind}")
 
 
 def _is_reachable(job: Job, member: MemberSpec) -> bool:

@@ -64,6 +64,11 @@ _REASONS: dict[str, SnapshotReason] = {
     # A drill takes an automatic snapshot that would otherwise wait for it.
     OperationKind.PROVE: SnapshotReason.SCHEDULED,
 }
+_STEP_REASONS = {
+    StepKind.SAVE_HISTORY: SnapshotReason.BEFORE_REWIND,
+    StepKind.COPY_SOURCE: SnapshotReason.BEFORE_CHANGE,
+    StepKind.CLONE_SOURCE: SnapshotReason.CLONE,
+}
 # The disk cap never blocks a restore, an undo or a recovery.
 _UNCAPPED = (SnapshotReason.BEFORE_RESTORE, SnapshotReason.RECOVERY)
 
@@ -199,16 +204,17 @@ def find_room_failure(job: Job, reason: SnapshotReason) -> Failed | None:
     free = catalog.make_room(needed)
     return disk_full_failure(needed, free) if free < needed else None
 
+
 def as_source(job: Job, source: Cluster) -> Job:
     """Return the job as one on another cluster, whose members may have equal names."""
     spec = source.to_spec()
-    backends, tagged = wiring.build_backends(spec), tag_operation(job)
-    return replace(job, spec=spec, backends=backends, operation=tagged, reports={})
+    backends = wiring.build_backends(spec)
+    return replace(with_step_tag(job), spec=spec, backends=backends, reports={})
 
 
-def tag_operation(job: Job) -> str:
-    """Add the step to the operation's ID, since a restore saves other snapshots too."""
-    return f"{job.operation}/{job.step.kind}"
+def with_step_tag(job: Job) -> Job:
+    """Add the step to the operation ID, since one operation saves several snapshots."""
+    return replace(job, operation=f"{job.operation}/{job.step.kind}")
 
 
 def _read_watermark(name: str) -> RevisionWatermark:
@@ -224,12 +230,8 @@ def _probe(job: Job) -> Mapping[str, MemberReport]:
 
 
 def _reason(job: Job) -> SnapshotReason:
-    if job.step.kind == StepKind.SAVE_HISTORY:
-        return SnapshotReason.BEFORE_REWIND
-    if job.step.kind == StepKind.COPY_SOURCE:
-        return SnapshotReason.BEFORE_CHANGE
-    if job.step.kind == StepKind.CLONE_SOURCE:
-        return SnapshotReason.CLONE
+    if job.step.kind in _STEP_REASONS:
+        return _STEP_REASONS[job.step.kind]
     rows = Operation.objects.values_list("kind", "via", "request")
     kind, via, request = rows.get(pk=job.operation)
     for reason in (SnapshotReason.AFTER_RESTORE, SnapshotReason.ANALYSIS):

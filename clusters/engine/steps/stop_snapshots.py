@@ -8,12 +8,12 @@ from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.text import Text, say
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler
-from clusters.engine.steps.pre_restore_snapshots import with_step_tag
 from clusters.engine.steps.snapshots import (
     SnapshotState,
     TakeSnapshot,
     find_room_failure,
     save_stopped_cluster,
+    with_step_tag,
 )
 
 # The time for which a snapshot is tried again while a member or host does not answer.

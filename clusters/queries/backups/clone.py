@@ -1,6 +1,6 @@
 """The validated request for a clone, and the notes about it."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -18,6 +18,7 @@ from clusters.core.request import ClusterRequest
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK
 from clusters.core.text import say
 from clusters.models import Cluster, Snapshot
+from clusters.models.snapshot_damage import find_lost_keys
 from clusters.queries.backups.newer_data import left_behind_warnings
 from clusters.queries.backups.restore_preview import build_restore_request
 from clusters.queries.cluster_rows import observed_facts
@@ -33,7 +34,7 @@ def predict_snapshot(source: Cluster) -> Snapshot:
 
     The clone's settings derive from it as those of a restore do from a stored one.
     """
-    facts, create = observed_facts(source), _build_create_body(source)
+    facts, create = _read_facts(source), _build_create_body(source)
     if quota := _find_raised_quota(source):
         create["options"] |= {QUOTA: quota}
     manifest = Manifest(
@@ -60,6 +61,23 @@ def predict_snapshot(source: Cluster) -> Snapshot:
     return Snapshot.of(manifest.key, manifest)
 
 
+def find_final_snapshot(source: Cluster) -> Snapshot | None:
+    """Return the snapshot that has all data of a stopped source, if it is intact."""
+    rows = Snapshot.objects.filter(key=source.final_snapshot, deleted_at=None)
+    row = rows.first() if source.to_spec().is_stopped else None
+    return None if row is None or find_lost_keys([row]) else row
+
+
+def _read_facts(source: Cluster) -> Mapping[str, Any]:
+    """Complete the last health check, which lacks these if no member has answered."""
+    known = {k: v for k, v in observed_facts(source).items() if v is not None}
+    rows = Snapshot.taken.filter(cluster_uuid=str(source.pk))
+    if known.get("db_size") or not (row := rows.first()):
+        return known
+    stored = {"authentication": row.manifest["authentication"], "db_size": row.size}
+    return known | stored
+
+
 def _build_create_body(source: Cluster) -> dict[str, Any]:
     if source.is_managed:
         return build_create_body(source.to_spec())
@@ -69,13 +87,14 @@ def _build_create_body(source: Cluster) -> dict[str, Any]:
 
 
 def _find_raised_quota(source: Cluster) -> int | None:
-    """Return a higher quota if the source is full, or may be by the time of the copy."""
-    size = observed_facts(source).get("db_size") or 0
+    """Return a higher quota if the source is full, or soon may be."""
+    size = _read_facts(source).get("db_size") or 0
     options = _build_create_body(source)["options"]
     return raised_quota(options, size + max(size // 8, _MIN_FREE))
 
 
 def build_clone_request(
+    source: Cluster,
     row: Snapshot,
     name: str,
     hosts: Sequence[str],
@@ -96,7 +115,8 @@ def build_clone_request(
         "hosts": list(hosts),
         "settings": settings.as_json(),
     }
-    stored = "" if row.manifest["operation"] == "" else row.key
+    final = find_final_snapshot(source)
+    stored = final.key if final else ""
     return replace(request, snapshot=stored, raise_revision=False, clone=clone)
 
 

@@ -9,8 +9,7 @@ from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_http_methods
 
 from clusters import actions
-from clusters.actions.backups.clone import check_source
-from clusters.actions.key_counts import count_keys_now
+from clusters.actions.backups.clone import check_source, count_source_keys
 from clusters.actions.lookup import find_cluster
 from clusters.core.backups.key_counts import describe_new_cluster_keys
 from clusters.core.backups.restore_settings import UNCHANGED
@@ -60,7 +59,7 @@ def clone_context(
     except ConflictError as error:
         return context | form_error_context(error)
     if request.POST.get("way") != restore_as_new.PREVIEW:
-        keys = count_keys_now(get_actor(request), name)
+        keys = count_source_keys(get_actor(request), source)
         context["new_key_counts"] = translate(describe_new_cluster_keys(keys))
     if failure:
         context |= form_error_context(failure, *restore_as_new.handled_fields(request))

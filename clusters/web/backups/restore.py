@@ -201,7 +201,8 @@ def chooser_context(
     has_newest_data = serves and when in {"now", "newest", "delete"}
     goal = _choose_goal(request, cluster, has_newest_data=has_newest_data)
     when_back = "time" if serves else "newest"
-    when_copy = "now" if serves else "newest"
+    can_clone = serves or bool(cluster and cluster.to_spec().is_stopped)
+    when_copy = "now" if can_clone else "newest"
     if when == "now" and not (cluster and goal == "copy"):
         when = "delete"
     if when == "delete" and goal != "keys":
@@ -227,7 +228,7 @@ def chooser_context(
         "when_copy": when_copy,
         "offers_new": goal == "copy",
         "offers_in_place": goal == "back",
-        "offers_clone": serves and goal == "copy" and when == "newest",
+        "offers_clone": can_clone and goal == "copy" and when == "newest",
         "prefix": params.get("prefix", ""),
         "history": shown.id if shown and is_reused else params.get("history", ""),
         "snapshots": snapshots,

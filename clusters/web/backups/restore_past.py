@@ -71,12 +71,11 @@ def restore(request: HttpRequest, name: str) -> HttpResponse:
         return redirect(f"{page}?{params.urlencode()}")
     failure: SpecError | ConflictError | None = None
     context: dict[str, Any] = {"name": name, "chooser": chooser, "cautions": ()}
-    if chooser["when"] == "now" and request.method != "POST":
-        context |= clone_context(request, name)  # its form is sent to the Clone page
-        return render(request, "snapshots/restore.html", context)
-    typed = {"time": chooser["at"], "revision": chooser["revision"]}
+    typed = {"time": chooser["at"], "revision": chooser["revision"], "now": ""}
     is_incomplete = not chooser["goal"] or typed.get(chooser["when"]) == ""
     if request.method != "POST" and is_incomplete:
+        # A clone has no stored data to preview. Its form is sent to the Clone page.
+        context |= clone_context(request, name) if chooser["when"] == "now" else {}
         return render(request, "snapshots/restore.html", context)
     try:
         if restore_as_new.is_submission(request):

@@ -62,7 +62,20 @@ def undo(world: World, _: str) -> None:
 def clone(world: World, step: str) -> None:
     """Restore as a new cluster, compare it, and delete it."""
     source = world.snapshots.by_step[int(step)]
-    name = _restore_as_new(world, source)
+    _check_and_delete_copy(world, _restore_as_new(world, source), source)
+
+
+def clone_current(world: World, _: str) -> None:
+    """Clone the cluster while it is written, compare the clone, and delete it."""
+    name, before = next(world.names), world.acknowledged()
+    body = {"name": name, "accept": ["size_even", *world.host.warnings]}
+    if world.change("clone/", body):
+        _check_and_delete_copy(world, name, world.require_snapshot(before))
+    elif world.rest.ask("GET", f"/clusters/{name}/")[0] != 404:
+        raise SequenceError("the canceled clone was not removed")
+
+
+def _check_and_delete_copy(world: World, name: str, source: Snapshot) -> None:
     files = issue(world.rest, name) if _has_tls(world, name) else None
     if world.files and not files:
         raise SequenceError("the new cluster has no TLS")
