@@ -28,10 +28,12 @@ def allocate_members(
     *,
     hosts: Sequence[str] = (),
     name: str = "",
+    predecessors: Sequence[MemberSpec] = (),
 ) -> tuple[MemberSpec, ...]:
     """Return `count` new members, assigned to `hosts` round-robin.
 
     Without `hosts`, each goes to the cluster's zone and host with the fewest members.
+    Each gets the ports of its predecessor, if they are free on its machine.
     """
     names = (name,) if name else tuple(_names(spec, count))
     occupied = [member.host for member in spec.peers]
@@ -44,7 +46,12 @@ def allocate_members(
     for number, chosen in enumerate(names):
         host = candidates[hosts[number % len(hosts)]]
         on_machine = allocated.setdefault(host.machine, set())
-        client, peer = _ports(spec, host.name, {*host.leased, *on_machine})
+        taken = {*host.leased, *on_machine}
+        old = predecessors[number] if predecessors else None
+        if old and taken.isdisjoint((old.client_port, old.peer_port)):
+            client, peer = old.client_port, old.peer_port
+        else:
+            client, peer = _ports(spec, host.name, taken)
         on_machine.update((client, peer))
         address = _next_address(addresses) if addresses else ""
         addresses += [address] if address else []

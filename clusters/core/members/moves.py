@@ -82,7 +82,13 @@ def build_move(request: MoveRequest) -> Move:
     hosts = tuple(assigned.values())
     publishes = get_addresses_to_publish(request, hosts)
     target = replace(spec, publishes=publishes).as_published()
-    allocated = allocate_members(target, len(hosts), request.candidates, hosts=hosts)
+    allocated = allocate_members(
+        target,
+        len(hosts),
+        request.candidates,
+        hosts=hosts,
+        predecessors=[spec.member(name) for name in assigned],
+    )
     pairs = dict(zip(assigned, allocated, strict=True))
     return Move(
         new_members=tuple(
