@@ -13,6 +13,7 @@ from clusters.core.tls_state import TlsMode
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries.audit.entries import operation_entries
 from clusters.queries.backups.drill_reports import operation_drill
+from clusters.queries.backups.restore_result import find_restore_result
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.operations.progress import EventLine
@@ -63,6 +64,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     context: dict[str, Any] = {
         "operation": progress,
         "drill": operation_drill(progress),
+        "restored": find_restore_result(progress),
         "timeline": build_timeline(progress),
         "ways_out": [*remedy_links(progress), *new_store_links(request, progress)],
         "migration_url": migration_url(request, progress),

@@ -18,6 +18,7 @@ from clusters.actions.submission import (
 )
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.errors import Problem
+from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.parameters import parse_prefix
 from clusters.core.keyspace.results import PrefixCount
 from clusters.core.keyspace.wire import KeyRequest
@@ -146,6 +147,18 @@ def count_selected_keys(
         keys_afterwards=merged,
         notes=past.key_notes,
     )
+
+
+def list_returning_keys(
+    actor: Actor, name: str, past: RewindPreview, prefix: str, limit: int
+) -> list[str]:
+    """Return the first missing keys of that moment, if etcd's history still has it."""
+    cluster = find_authorized(actor, name, AccessLevel.VIEW)
+    if not past.is_live:
+        return []
+    wanted = {"prefix": parse_prefix(prefix), "revision": past.revision, "limit": limit}
+    found = request_briefly(cluster, KeyRequest.MISSING, tuple[bytes, ...], **wanted)
+    return list(map(key_to_text, found or ()))
 
 
 def _require_restorable(cluster: Cluster) -> None:

@@ -29,6 +29,7 @@ class KeyRequest(StrEnum):
     COUNT = "keys.count"
     MEMBER_COUNT = "keys.member_count"
     PAST_COUNT = "keys.past_count"
+    MISSING = "keys.missing"
     DELETES = "keys.deletes"
     SEARCH = "keys.search"
     EXPORT = "keys.export"

@@ -102,6 +102,7 @@ def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> 
         KeyRequest.COUNT: writes.count_prefix,
         KeyRequest.MEMBER_COUNT: type(session).count_member_keys,
         KeyRequest.PAST_COUNT: past_keys.count_past_keys,
+        KeyRequest.MISSING: past_keys.list_missing_keys,
         KeyRequest.DELETES: past_keys.find_deletes,
         KeyRequest.SEARCH: search.search_keys,
         KeyRequest.EXPORT: export.export_part,

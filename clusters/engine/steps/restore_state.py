@@ -186,6 +186,8 @@ def build_commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
     return {
         "snapshot": key,
         "revision": restored.revision if restored else 0,
+        "keys": restored.manifest["keys"] if restored else None,
+        "taken_at": restored.manifest["taken_at"] if restored else "",
         "replaced": read_result(operation, StepKind.TAKE_OFFLINE_SNAPSHOT).get(
             "key", ""
         ),

@@ -15,7 +15,7 @@ from itertools import islice
 from clusters.core.errors import BackendError
 from clusters.core.keyspace import errors
 from clusters.core.keyspace.delete_loops import MAX_GAP, is_loop
-from clusters.core.keyspace.encoding import key_from_text, prefix_range
+from clusters.core.keyspace.encoding import NUL, key_from_text, prefix_range
 from clusters.core.keyspace.results import PastDelete, PastDeletes
 from clusters.etcd.keyspace.session import KeySession
 from clusters.etcd.keyspace.watch import watch_keys
@@ -49,6 +49,31 @@ def count_past_keys(
         for one in (revision, session.revision)
     )
     return len({kv.key for page in pages for kv in page.kvs})
+
+
+def list_missing_keys(
+    session: KeySession, prefix: bytes, revision: int, limit: int
+) -> tuple[bytes, ...]:
+    """Return the first keys that existed at a revision, and do not now.
+
+    Only the first _MAX_MERGED_KEYS of that revision are searched.
+    """
+    start, end = prefix_range(prefix)
+    page = {"keys_only": True, "limit": _MAX_LISTED_KEYS}
+    missing: list[bytes] = []
+    for _ in range(_MAX_MERGED_KEYS // _MAX_LISTED_KEYS):
+        then = [
+            kv.key for kv in session.range(start, end, revision=revision, **page).kvs
+        ]
+        if not then or len(missing) >= limit:
+            break
+        now = session.range(start, then[-1] + NUL, **page)
+        # New keys may have filled the page, which then says nothing about later ones.
+        last = now.kvs[-1].key if now.more else then[-1]
+        present = {kv.key for kv in now.kvs}
+        missing += (key for key in then if key <= last and key not in present)
+        start = last + NUL
+    return tuple(missing[:limit])
 
 
 def find_deletes(

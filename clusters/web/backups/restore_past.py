@@ -13,6 +13,7 @@ from clusters import queries
 from clusters.actions.backups.deleted_keys import find_last_delete
 from clusters.actions.backups.restore_dry_run import (
     count_selected_keys,
+    list_returning_keys,
     read_past_in_place,
 )
 from clusters.actions.backups.restore_past import (
@@ -55,6 +56,7 @@ from clusters.web.backups.restore import (
 from clusters.web.responses import error_status, get_actor, requires
 
 _FIELDS = ("at", "revision", "confirm", "accept")
+_SHOWN_KEYS = 5
 _NO_MOMENT = {"goal", "what", "prefix"}
 
 
@@ -189,6 +191,9 @@ def _keys_context(
     context = choices_context(request, past_key_problems(selection))
     counted = count_selected_keys(get_actor(request), cluster.name, past, selection)
     counts = describe_selected_keys(prefix, counted.keys_now, counted.keys_afterwards)
+    actor = get_actor(request)
+    first = list_returning_keys(actor, cluster.name, past, prefix, _SHOWN_KEYS + 1)
+    context |= {"first": first[:_SHOWN_KEYS], "has_more": len(first) > _SHOWN_KEYS}
     with suppress(ConflictError):  # the operation waits for files or reports damage
         context["deletes"] = count_later_deletes(
             cluster, parse_prefix(prefix), past.revision
