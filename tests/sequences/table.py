@@ -373,7 +373,10 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(restores.clone, "create delete", arguments=CLONEABLE, weight=1),
     StepDefinition(
-        restores.clone_current, "create delete", interruptions=(*WORKER, "cancel")
+        restores.clone_current,
+        "create delete",
+        interruptions=(*WORKER, "cancel"),
+        allows_stopped=True,
     ),
     StepDefinition(
         restores.delete,

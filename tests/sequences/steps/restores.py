@@ -1,6 +1,6 @@
 """Steps that replace the cluster's data, or the cluster."""
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from typing import Any
 
 from tests.sequences.choices import (
@@ -12,7 +12,7 @@ from tests.sequences.choices import (
 from tests.sequences.etcd import Connection, Contents, Endpoint, call
 from tests.sequences.failures import GuaranteeError, SequenceError
 from tests.sequences.history_model import get_cluster_id
-from tests.sequences.key_model import Keys
+from tests.sequences.key_model import Keys, missing
 from tests.sequences.rest import Outcome
 from tests.sequences.snapshots import Snapshot, minor_version
 from tests.sequences.steps.authentication import set_login
@@ -62,26 +62,33 @@ def undo(world: World, _: str) -> None:
 def clone(world: World, step: str) -> None:
     """Restore as a new cluster, compare it, and delete it."""
     source = world.snapshots.by_step[int(step)]
-    _check_and_delete_copy(world, _restore_as_new(world, source), source)
+    name = _restore_as_new(world, source)
+    _check_and_delete_copy(world, name, lambda keys: keys == source.contents.keys)
 
 
 def clone_current(world: World, _: str) -> None:
     """Clone the cluster while it is written, compare the clone, and delete it."""
     name, before = next(world.names), world.acknowledged()
     body = {"name": name, "accept": ["size_even", *world.host.warnings]}
-    if world.change("clone/", body):
-        _check_and_delete_copy(world, name, world.require_snapshot(before))
-    elif world.rest.ask("GET", f"/clusters/{name}/")[0] != 404:
-        raise SequenceError("the canceled clone was not removed")
+    if not world.change("clone/", body):
+        if world.rest.ask("GET", f"/clusters/{name}/")[0] != 404:
+            raise SequenceError("the canceled clone was not removed")
+    elif world.is_stopped:  # it may have used the snapshot of the stop
+        _check_and_delete_copy(world, name, lambda keys: not missing(before, keys))
+    else:
+        source = world.require_snapshot(before)
+        _check_and_delete_copy(world, name, lambda keys: keys == source.contents.keys)
 
 
-def _check_and_delete_copy(world: World, name: str, source: Snapshot) -> None:
+def _check_and_delete_copy(
+    world: World, name: str, is_right: Callable[[Keys], bool]
+) -> None:
     files = issue(world.rest, name) if _has_tls(world, name) else None
     if world.files and not files:
         raise SequenceError("the new cluster has no TLS")
     for member in world.rest.members(name):
         endpoint = Endpoint(member["endpoint"], files)
-        if call(endpoint, Connection.read).keys != source.contents.keys:
+        if not is_right(call(endpoint, Connection.read).keys):
             raise GuaranteeError(5, "the new cluster differs from its snapshot")
         call(endpoint, lambda etcd: etcd.put("probe", b"1"))
     world.rest.run("DELETE", f"/clusters/{name}/?confirm={name}").require_success()
