@@ -99,6 +99,7 @@ if TYPE_CHECKING:
     from clusters.actions.operations.reconcile import reconcile_once
     from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
     from clusters.actions.provisioning.preflight import start_check
+    from clusters.actions.provisioning.protection import set_protected
     from clusters.actions.retry import retry_operation
     from clusters.actions.secret_key import rotate_secret_key
     from clusters.actions.submission import Actor

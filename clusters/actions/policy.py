@@ -129,7 +129,11 @@ def action(
 
 
 def atomic_action(
-    name: str, policy: Policy, describe: Describe, *, always: bool = False
+    name: str | Callable[[Arguments], str],
+    policy: Policy,
+    describe: Describe,
+    *,
+    always: bool = False,
 ) -> Callable[[Callable[P, R]], Callable[P, R]]:
     """Declare an action that runs in a transaction, and record what it changed.
 

@@ -36,6 +36,8 @@ from clusters.core.provisioning.fields import CA_FIELDS, DISCOVERY_FIELDS
 from clusters.core.text import say
 from clusters.forms import OPTION_FIELDS
 from clusters.models import Cluster, Operation
+from clusters.models.protection import describe_protection
+from clusters.queries.texts import translate
 
 _CREATE_FIELDSETS = (
     (
@@ -100,6 +102,7 @@ _DEFINITION_FIELDS = (
     "network",
     "options",
     "accepted",
+    "is_protected",
     "generation",
     "created_by",
     "created_at",
@@ -114,6 +117,7 @@ _EXTERNAL_FIELDS = (
     "connections",
     "maintenance",
     "key_writes",
+    "is_protected",
     "created_by",
     "created_at",
 )
@@ -133,6 +137,7 @@ class ClusterAdmin(ActionModelAdmin):
         "host_kind",
         "purpose",
         "repair_paused",
+        "protected",
         "created",
     )
     list_filter = (
@@ -142,11 +147,14 @@ class ClusterAdmin(ActionModelAdmin):
         "bootstrap",
         ("serves", ValuesFilter),
         "hands_off",
+        "is_protected",
     )
     search_fields = ("name", "members__name", "members__host__name")
     date_hierarchy = "created_at"
     actions = (
         "delete_clusters",
+        "protect",
+        "unprotect",
         "create_again",
         "take_hands_off",
         "put_hands_on",
@@ -258,6 +266,21 @@ class ClusterAdmin(ActionModelAdmin):
     def delete_model(self, request: HttpRequest, obj: Cluster) -> None:
         actions.delete_cluster(get_actor(request), obj.name, confirm="")
 
+    @row_action(_("Protect from deletion"), permission="change")
+    def protect(self, request: HttpRequest, cluster: Cluster) -> str:
+        return self._set_protected(request, cluster, protected=True)
+
+    @row_action(_("Remove the protection"), permission="change")
+    def unprotect(self, request: HttpRequest, cluster: Cluster) -> str:
+        return self._set_protected(request, cluster, protected=False)
+
+    def _set_protected(
+        self, request: HttpRequest, cluster: Cluster, *, protected: bool
+    ) -> str:
+        actions.set_protected(get_actor(request), cluster.name, protected=protected)
+        self.log_change(request, cluster, [{"changed": {"fields": ["protected"]}}])
+        return translate(describe_protection(cluster.name, is_protected=protected))
+
     # Other actions
 
     @row_action(_("Retry the last operation if it failed"), permission="add")
@@ -331,6 +354,10 @@ class ClusterAdmin(ActionModelAdmin):
     @admin.display(description=_("automatic repair paused"), ordering="hands_off")
     def repair_paused(self, cluster: Cluster) -> str:
         return gettext("yes") if cluster.hands_off else "-"
+
+    @admin.display(description=_("protected"), ordering="is_protected")
+    def protected(self, cluster: Cluster) -> str:
+        return gettext("yes") if cluster.is_protected else "-"
 
     @admin.display(description=_("member discovery"))
     def met(self, cluster: Cluster) -> str:

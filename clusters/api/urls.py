@@ -86,6 +86,7 @@ _ROUTES = [
         "clusters/<str:name>/",
         ("adopt/", clusters.Adopt, "adopt_members"),
         ("take-over/", cluster_takeover.TakeOverCluster, "take_over_cluster"),
+        ("protection/", clusters.Protection, "protection"),
         ("accept-id/", clusters.AcceptId, "accept_id"),
         ("credentials/", credentials.ClusterCredentials, "cluster_login"),
         ("applications/", applications.Applications, "applications"),

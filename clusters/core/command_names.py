@@ -88,6 +88,10 @@ NOUNS: dict[str, dict[str, Verb]] = {
             "dismiss_checkup", "--restore", _("Show a dismissed check-up item again.")
         ),
         "accept-id": Verb("accept_cluster_id"),
+        "protect": Verb("protect_cluster", without="--off"),
+        "unprotect": Verb(
+            "protect_cluster", "--off", _("Remove a cluster's protection."), _SHOP
+        ),
     },
     "member": {
         "list": Verb("list_members"),

@@ -90,6 +90,7 @@ class ClusterRow:
     tls_state: str = "off"
     server_names: tuple[str, ...] = ()
     is_managed: bool = True
+    is_protected: bool = False
     unchecked: int = 0
     operation_variant: str | None = None
     findings: tuple[FindingView, ...] = ()
@@ -292,6 +293,7 @@ def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, An
         "is_held": running is not None and running.paused_at is not None,
         "server_names": tuple(cluster.server_names),
         "is_managed": cluster.is_managed,
+        "is_protected": cluster.is_protected,
         "unchecked": observed_facts(cluster).get("unchecked", 0),
         **_tls_fields(cluster),
     }

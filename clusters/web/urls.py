@@ -124,6 +124,11 @@ urlpatterns = [
     ),
     path("clusters/<slug:name>/delete/", cluster_changes.delete, name="cluster_delete"),
     path(
+        "clusters/<slug:name>/protection/",
+        cluster_changes.set_protected,
+        name="cluster_protection",
+    ),
+    path(
         "clusters/<slug:name>/credentials/",
         credentials.set_credentials,
         name="cluster_login",

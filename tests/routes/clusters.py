@@ -34,6 +34,7 @@ row("maintenance-window/",
     form(OPERATOR, "cluster.set_window", {"start": "1", "end": "2"}))
 row("auto-defragment/",
     form(OPERATOR, "cluster.auto_defragment", {"accept": "disk_space_unknown"}))
+row("protection/", post(OPERATOR, "cluster.protect", {"protected": "on"}))
 row("delete/", form(OPERATOR, "cluster.delete"))
 row("take-over/", form(ADMIN, "cluster.take_over", {"confirm": "a"}),
     external=External.NO_CLUSTER)
@@ -56,6 +57,7 @@ row("", get(VIEWER),
     patch(OPERATOR, "cluster.change", {"hands_off": True},
         external=External.NOT_MANAGED),
     delete(OPERATOR, "cluster.delete", query="?confirm=a"))
+row("protection/", put(OPERATOR, "cluster.protect", {"protected": True}))
 row("take-over/", post(ADMIN, "cluster.take_over", {"confirm": "a"}),
     token=Token.REFUSED, external=External.NO_CLUSTER)
 row("accept-id/", post(OPERATOR, "cluster.accept_id", prepare=given.other_id))

@@ -40,7 +40,7 @@ Row = TypeVar("Row", bound=Model)
 
 _CLUSTER_SETTINGS = (
     *("size", "version", "options", "bind_address", "network", "etcd_id"),
-    *("hands_off", "replace_after", "free_space_days", "server_names"),
+    *("hands_off", "replace_after", "free_space_days", "server_names", "is_protected"),
     *CONTAINER_SETTINGS,
 )
 _HOST_SETTINGS = (

@@ -21,13 +21,14 @@ from clusters.actions.backups.schedules import change_schedule
 from clusters.actions.health.automation import change_cluster
 from clusters.actions.members.changes import change_members
 from clusters.actions.provisioning.lifecycle import create_cluster
+from clusters.actions.provisioning.protection import set_protected
 from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import Actor, get_active_operation
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import PanelError, SpecError
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.health.stopped import stopped_problem
-from clusters.core.rollouts.fields import THRESHOLDS, WINDOW
+from clusters.core.rollouts.fields import PROTECTED, THRESHOLDS, WINDOW
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import (
     ApiToken,
@@ -249,6 +250,8 @@ class _Turn:
                 set_window(actor, name, window)
             case changes.ServerNames():
                 change_cluster(actor, name, {"server_names": change.names})
+            case changes.Protection():
+                set_protected(actor, name, protected=change.enabled)
 
     def _change_members(
         self, actor: Actor, change: changes.MemberOperation
@@ -315,7 +318,7 @@ class _Turn:
         # Only a restore in place changes the token. A user may move the window that the
         # rollout waits for; only a change that replaces a setting depends on it.
         own = changes.SETTINGS_BY_KIND.get(kind, set())
-        ignored = {"cluster_token", WINDOW, THRESHOLDS} - own
+        ignored = {"cluster_token", WINDOW, THRESHOLDS, PROTECTED} - own
         expected = {n: x for n, x in turn.expected.items() if n not in ignored}
         changed = [n for n, x in expected.items() if current.get(n) != x]
         # A worker may have died between changing a setting and recording that.

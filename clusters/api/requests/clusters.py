@@ -152,6 +152,14 @@ class ChangeBody(ContainerBody):
         return attrs
 
 
+class ProtectionBody(StrictSerializer):
+    """The new protection."""
+
+    protected = StrictBooleanField(
+        help_text="True: refuse every request to delete or disconnect the cluster."
+    )
+
+
 class AcceptIdBody(StrictSerializer):
     """The cluster ID to accept."""
 

@@ -200,6 +200,7 @@ class ClusterRowAnswer(Answer):
     warnings = ClusterWarningAnswer(many=True)
     marks = MarkAnswer(many=True)
     hands_off = described("True if automatic repair is paused.")
+    is_protected = described("True if it cannot be deleted or disconnected.")
     serving = described("Number of members that answer reads.")
     unchecked = described(
         "Voters of an external cluster that are not reachable from here. They count "

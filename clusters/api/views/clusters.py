@@ -25,6 +25,7 @@ from clusters.api.requests.clusters import (
     CreateBody,
     CreateQuery,
     DeleteQuery,
+    ProtectionBody,
 )
 from clusters.api.requests.members import pop_container_settings
 from clusters.api.responses.base import serialize, serialize_many
@@ -165,6 +166,25 @@ class Cluster(ClusterApiView):
         query = parse_query(request, DeleteQuery)
         actor = self.get_actor(idempotency_key(request))
         return accepted_response(actions.delete_cluster(actor, name, **query))
+
+
+class Protection(ClusterApiView):
+    """Whether a cluster can be deleted or disconnected."""
+
+    performs = actions.set_protected
+
+    @extend_schema(
+        operation_id="protect_cluster",
+        summary="Protect a cluster from deletion, or remove the protection",
+        request=ProtectionBody,
+        responses=ClusterAnswer,
+    )
+    def put(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        body = ProtectionBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        actions.set_protected(self.get_actor(), name, **body.validated_data)
+        return _cluster_response(self.get_actor(), name)
 
 
 class Space(ClusterApiView):

@@ -16,7 +16,7 @@ from clusters.core.maintenance import DEFAULT_MIN_BYTES, DEFAULT_PERCENT
 from clusters.core.members.bind_address import normalize_bind_address
 from clusters.core.provisioning.fields import DISCOVERY_FIELDS
 from clusters.core.reconfiguration.options import apply_option_changes
-from clusters.core.rollouts.fields import SCHEDULE_FIELDS, THRESHOLDS, WINDOW
+from clusters.core.rollouts.fields import PROTECTED, SCHEDULE_FIELDS, THRESHOLDS, WINDOW
 from clusters.core.spec import ClusterSpec
 from clusters.core.tls.extra_names import normalize_server_names
 from clusters.core.tls_state import TlsMode
@@ -171,7 +171,8 @@ def pair_settings(
         old = current[THRESHOLDS].get(name)
         new = wanted.get(THRESHOLDS, {}).get(name, default if old is None else old)
         yield f"{THRESHOLDS}.{name}", old, new if is_on else None
-    yield WINDOW, current[WINDOW], wanted.get(WINDOW, current[WINDOW])
+    for name in (WINDOW, PROTECTED):
+        yield name, current[name], wanted.get(name, current[name])
 
 
 def _pair_nested(

@@ -31,6 +31,7 @@ SCHEDULE_NUMBERS = (
 )
 SCHEDULE_FIELDS = (*SCHEDULE_NUMBERS, "continuous")
 THRESHOLDS, WINDOW = "defragment_thresholds", "maintenance_window"
+PROTECTED = "protected"
 
 _TEXT: dict[str, Any] = {"type": ["string", "number"]}
 _TEXTS: dict[str, Any] = {"type": "array", "items": _TEXT}
@@ -58,6 +59,7 @@ def build_schema() -> dict[str, Any]:
         "discovery": _object(_describe(DISCOVERY_FIELDS)),
         "options": _object(dict.fromkeys(ALL_OPTIONS, option)),
         "snapshots": _object(schedule | {"continuous": {"type": "boolean"}}),
+        PROTECTED: {"type": "boolean"},
         THRESHOLDS: _object({"percent": _TEXT, "min_size": _TEXT}),
         WINDOW: _object(window)
         | {"type": ["object", "null"], "required": ["start", "end"]},

@@ -37,6 +37,7 @@ from clusters.core.rollouts.fields import (
     FIELDS,
     MAX_CLUSTERS,
     MAX_FILE_BYTES,
+    PROTECTED,
     THRESHOLDS,
     WINDOW,
 )
@@ -182,6 +183,7 @@ class _Reader:
             "options": self._read_options,
             THRESHOLDS: partial(self._read_fields, thresholds),
             WINDOW: _optional(self._read_window),
+            PROTECTED: _flag,
         }
 
     def read_document(self, root: Any) -> list[Definition]:

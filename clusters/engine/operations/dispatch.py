@@ -6,6 +6,7 @@ import uuid
 from django.db import InterfaceError, OperationalError, close_old_connections
 from django.db.models.functions import Now
 
+from clusters.core.outcome import Failed
 from clusters.core.plan import PLAN_VERSION
 from clusters.engine import routing, shutdown, wiring
 from clusters.engine.drill.cleanup import clean_up_drills
@@ -25,6 +26,7 @@ from clusters.engine.operations.step_runner import StepRunner
 from clusters.models import Operation
 from clusters.models.lease_owner import current_owner, is_alive
 from clusters.models.operation import ACTIVE_STATES, OperationState
+from clusters.models.protection import ProtectedClusterError, require_unprotected
 
 log = logging.getLogger(__name__)
 
@@ -83,6 +85,9 @@ def _advance(journal: Journal) -> None:
         raise
     except OutdatedError as error:
         transitions.end_outdated(journal, error.failure)
+    except ProtectedClusterError as error:
+        failure = Failed(code=error.code, why=error.text, advice=error.advice)
+        transitions.end_outdated(journal, failure)
     except (OperationalError, InterfaceError) as error:
         # Not an error: the next attempt observes everything again, as after a crash.
         log.warning(
@@ -100,6 +105,8 @@ def _work(journal: Journal) -> None:
         transitions.end_after_crashes(journal)
         return
     require_current_epoch(journal.operation)
+    if journal.operation.rules.removes and journal.operation.cluster_id:
+        require_unprotected(journal.operation.cluster_name)
     if lost_keys.is_blocked(journal.operation):  # a rollback would need the keys too
         transitions.end_outdated(journal, lost_keys.FAILURE)
         return

@@ -38,6 +38,7 @@ from clusters.models.compiled_writes import (
 )
 from clusters.models.event import LogLine
 from clusters.models.operation import ACTIVE_STATES
+from clusters.models.protection import require_unprotected
 from clusters.models.step import OPEN_STEP_STATES, StepState
 
 log = logging.getLogger(__name__)
@@ -174,11 +175,13 @@ class Journal:
             record.started_at = record.started_at or now
         fields = ["state", "fence", "attempts", "started_at"]
         changes = {"touched": True} if touching else {}
-        self.write(
-            lines,
-            lambda: _update(records, fields),
-            **changes,
-        )
+
+        def body() -> None:
+            if touching and self.operation.rules.removes:
+                require_unprotected(self.operation.cluster_name)
+            _update(records, fields)
+
+        self.write(lines, body, **changes)
         self.operation.touched = self.operation.touched or touching
 
     def record(self, records: Sequence[StepRecord], lines: Sequence[LogLine]) -> None:

@@ -256,9 +256,11 @@ def _build_status(row: Operation) -> OperationStatus:
 
 
 def _may_hold_data(operation: Operation) -> bool:
-    """Return whether an earlier attempt created something that may hold data."""
+    """Return whether it is protected, or an earlier attempt may have left data."""
     if operation.cluster is None:
         return False
+    if operation.cluster.is_protected:
+        return True
     others = operation.cluster.operations.exclude(pk=operation.pk)
     return others.filter(touched=True).exists()
 

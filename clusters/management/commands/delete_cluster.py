@@ -12,6 +12,7 @@ from clusters.management.base import ExitCode
 from clusters.management.external.disconnect import DisconnectCommand
 from clusters.management.prompts import read_confirmation
 from clusters.models.operation import OperationKind, OperationState
+from clusters.models.protection import require_unprotected
 from clusters.queries import OperationProgress, RemovalView
 from clusters.queries.external.connection_choices import cluster_connection
 
@@ -43,6 +44,7 @@ class Command(DisconnectCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         removal = queries.preview_removal(args.name)
+        require_unprotected(args.name)
         if removal.is_taken_over or cluster_connection(args.name):
             return self.disconnect(args)
         question = _("Type %s to delete all this: ")

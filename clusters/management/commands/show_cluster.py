@@ -29,6 +29,7 @@ from clusters.management.next_step import (
 )
 from clusters.management.tables import member_table
 from clusters.management.terminal.current import current_terminal
+from clusters.models.protection import describe_protection
 from clusters.queries import ClusterPage, DatabaseSpace, maintenance
 from clusters.queries.clusters.client_commands import (
     describe_location,
@@ -219,6 +220,8 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
         yield f"{mark.code}: {mark.text}"
     if page.hands_off:
         yield _("Automatic repair is paused: the panel only monitors this cluster.")
+    if page.is_protected:
+        yield translate(describe_protection(page.name, is_protected=True))
 
 
 def _cause_lines(page: ClusterPage) -> tuple[str, ...]:

@@ -9,7 +9,7 @@ from clusters.core.hosts.container_settings import ContainerChanges, with_settin
 from clusters.core.reconfiguration.options import OptionChanges, apply_option_changes
 from clusters.core.request import ClusterRequest
 from clusters.core.rollouts.differences import is_spread
-from clusters.core.rollouts.fields import THRESHOLDS, WINDOW
+from clusters.core.rollouts.fields import PROTECTED, THRESHOLDS, WINDOW
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsMode
@@ -118,13 +118,21 @@ class ServerNames:
 
 
 @dataclass(frozen=True, slots=True)
+class Protection:
+    """Whether the cluster refuses to be deleted or disconnected."""
+
+    enabled: bool
+    kind: str = PROTECTED
+
+
+@dataclass(frozen=True, slots=True)
 class CheckHealth:
     """Stands in for the changes of a cluster at which the last rollout stopped."""
 
     kind: str = "check_health"
 
 
-Setting = Schedule | AutoDefragment | Window | ServerNames
+Setting = Schedule | AutoDefragment | Window | ServerNames | Protection
 Change = Create | MemberOperation | Setting | CheckHealth
 _CLASSES: Mapping[str, type[Change]] = {
     OperationKind.CREATE: Create,
@@ -132,6 +140,7 @@ _CLASSES: Mapping[str, type[Change]] = {
     "auto_defragment": AutoDefragment,
     WINDOW: Window,
     "server_names": ServerNames,
+    PROTECTED: Protection,
     "check_health": CheckHealth,
 }
 # The fields of a definition that a change without an operation sets
@@ -140,6 +149,7 @@ SETTINGS_BY_KIND = {
     "auto_defragment": {"auto_defragment", THRESHOLDS},
     WINDOW: {WINDOW},
     "server_names": {"server_names"},
+    PROTECTED: {PROTECTED},
 }
 _TITLES = {
     OperationKind.CREATE: say("Create the cluster"),
@@ -150,6 +160,7 @@ _TITLES = {
     "server_names": say("Change the extra server names"),
     "auto_defragment": say("Change automatic defragmentation"),
     WINDOW: say("Change the maintenance window"),
+    PROTECTED: say("Remove the protection"),
 }
 
 
@@ -168,7 +179,7 @@ def find_overwritten(
     return [name for name in names if name in before and before[name] != now[name]]
 
 
-def get_title(change: Change) -> Text:
+def get_title(change: Change) -> Text:  # noqa: PLR0911 (one per kind)
     match change:
         case MemberOperation(kind=OperationKind.UPGRADE):
             return say("Upgrade to {version}", version=change.version)
@@ -180,5 +191,7 @@ def get_title(change: Change) -> Text:
             return say(
                 "Change the bind address to {address}", address=change.bind_address
             )
+        case Protection(enabled=True):
+            return say("Protect from deletion")
         case _:
             return _TITLES[change.kind]

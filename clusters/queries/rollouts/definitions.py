@@ -7,7 +7,7 @@ from django.db.models import Prefetch, Q
 
 from clusters.core.quantities import format_size
 from clusters.core.rollouts.differences import describe_spec, without_generated
-from clusters.core.rollouts.fields import SCHEDULE_FIELDS, THRESHOLDS, WINDOW
+from clusters.core.rollouts.fields import PROTECTED, SCHEDULE_FIELDS, THRESHOLDS, WINDOW
 from clusters.core.spec import ClusterSpec
 from clusters.models import Cluster, Member, Operation
 from clusters.models.operation import ACTIVE_STATES, OperationKind, OperationState
@@ -86,5 +86,6 @@ def _describe(cluster: Cluster) -> Stored:
             "time_zone": window.time_zone,
         },
         "snapshots": snapshots,
+        PROTECTED: cluster.is_protected,
     }
     return Stored(cluster, spec, describe_spec(spec) | more)

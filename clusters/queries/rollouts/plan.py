@@ -37,7 +37,7 @@ from clusters.core.rollouts.differences import (
     pair_settings,
     without_generated,
 )
-from clusters.core.rollouts.fields import THRESHOLDS, WINDOW
+from clusters.core.rollouts.fields import PROTECTED, THRESHOLDS, WINDOW
 from clusters.core.rollouts.file import Definition
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
@@ -58,6 +58,7 @@ from clusters.queries.rollouts.changes import (
     Change,
     Create,
     MemberOperation,
+    Protection,
     Schedule,
     ServerNames,
     Window,
@@ -71,7 +72,12 @@ from clusters.queries.texts import translate
 
 SHRINKS, NOBODY_MOVES = "shrinks", "nobody_moves"
 SHRINKING = say("Shrinking removes members, and the cluster survives fewer failures.")
-_NEW_SETTINGS = {"snapshots": DEFAULT_SCHEDULE, THRESHOLDS: {}, WINDOW: None}
+_NEW_SETTINGS = {
+    "snapshots": DEFAULT_SCHEDULE,
+    THRESHOLDS: {},
+    WINDOW: None,
+    PROTECTED: False,
+}
 
 
 @dataclass(kw_only=True, slots=True)
@@ -148,6 +154,8 @@ def _plan_create(
 
 def _plan_new_settings(plan: ClusterPlan, wanted: Definition) -> None:
     """Add the changes for what the create request cannot set."""
+    if wanted.get(PROTECTED):
+        plan.changes.append(Protection(enabled=True))
     if schedule := wanted.get("snapshots"):
         plan.changes.append(Schedule(schedule))
         plan.problems += schedule_problems(schedule)
@@ -189,6 +197,9 @@ class _Planner:
             self._wanted = wanted | {"options": options}
 
     def run(self, *, is_exact: bool) -> None:
+        self._plan_protection()
+        if self._wanted.keys() == {"name", PROTECTED}:  # any cluster has this setting
+            return None
         if not self._stored.cluster.is_managed or self._spec.serves:
             text = say("An external cluster or a discovery store is not changed here.")
             return self._refuse("name", "cluster_not_managed", text)
@@ -214,6 +225,12 @@ class _Planner:
             address = found["bind_address"][1]
             self._add(MemberOperation(OperationKind.BIND, bind_address=address))
         return self._plan_tls()
+
+    def _plan_protection(self) -> None:
+        is_on = self._stored.cluster.is_protected
+        if self._wanted.get(PROTECTED, is_on) != is_on:
+            self._plan.differences[PROTECTED] = is_on, not is_on
+            self._plan.changes.append(Protection(enabled=not is_on))
 
     def _plan_settings(self) -> None:
         plan, wanted, current = self._plan, self._wanted, self._stored.definition

@@ -19,9 +19,11 @@ from clusters.actions.policy import authorize_action
 from clusters.core.auth.state import PANEL_USER
 from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
 from clusters.core.text import say
+from clusters.models.protection import describe_protection, require_unprotected
 from clusters.queries.clusters.credentials import cluster_credentials
 from clusters.queries.external.connection_choices import cluster_connection
 from clusters.queries.migration.views import find_migration, uncopied_write_warnings
+from clusters.queries.texts import translate
 from clusters.web.backups.restore import choices_context
 from clusters.web.parameters import parse_number, return_url, text_param
 from clusters.web.provisioning.forms import DeleteForm
@@ -106,12 +108,24 @@ def accept_id(request: HttpRequest, name: str) -> HttpResponse:
     return redirect("cluster", name=name)
 
 
+@require_POST
+@handle_panel_errors
+def set_protected(request: HttpRequest, name: str) -> HttpResponse:
+    """Protect the cluster, or remove its protection."""
+    protected = request.POST.get("protected") != "off"
+    actions.set_protected(get_actor(request), name, protected=protected)
+    text = describe_protection(name, is_protected=protected)
+    messages.success(request, translate(text))
+    return _back_to_tab(request, name)
+
+
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def delete(request: HttpRequest, name: str) -> HttpResponse:
     """List what will be deleted, and delete it once the name is typed."""
     if request.method != "POST":
         authorize_action(get_actor(request), actions.delete_cluster)
+        require_unprotected(name)
         removal = queries.preview_removal(name)
         running = removal.running
         is_creating = running is not None and running.kind == "create"
