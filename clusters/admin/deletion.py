@@ -41,6 +41,7 @@ class DeletionForm(forms.Form):
     def __init__(self, clusters: Sequence[Cluster], data: Any = None) -> None:
         super().__init__(data)
         self.clusters = clusters
+        self.removals = {one: preview_removal(one.name) for one in clusters}
         for cluster in clusters:
             self.fields[f"confirm_{cluster.pk}"] = _name_field(cluster)
             self.fields[f"generation_{cluster.pk}"] = forms.IntegerField(
@@ -48,6 +49,12 @@ class DeletionForm(forms.Form):
             )
             self.fields[f"accept_{cluster.pk}"] = AcceptField(
                 label=_("Accept warnings"), required=False
+            )
+            self.fields[f"snapshot_{cluster.pk}"] = forms.BooleanField(
+                label=_("Take a final snapshot"),
+                label_suffix="",
+                required=False,
+                initial=self.removals[cluster].suggests_snapshot,
             )
             if not cluster.is_managed:
                 self.show_warnings(cluster, uncopied_write_warnings(cluster.name))
@@ -71,9 +78,9 @@ class DeletionForm(forms.Form):
 
     def lines(self) -> Iterator[tuple[Cluster, RemovalView, dict[str, "BoundField"]]]:
         for cluster in self.clusters:
-            names = ("confirm", "generation", "accept")
+            names = ("confirm", "generation", "accept", "snapshot")
             fields = {name: self[f"{name}_{cluster.pk}"] for name in names}
-            yield cluster, preview_removal(cluster.name), fields
+            yield cluster, self.removals[cluster], fields
 
     def chosen(self) -> list[Cluster]:
         return [c for c in self.clusters if self.cleaned_data[f"confirm_{c.pk}"]]
@@ -147,6 +154,7 @@ def _request_deletion(
         cluster.name,
         confirm=form.cleaned_data[f"confirm_{cluster.pk}"],
         generation=form.cleaned_data[f"generation_{cluster.pk}"],
+        snapshot=form.cleaned_data[f"snapshot_{cluster.pk}"],
         accept=form.cleaned_data[f"accept_{cluster.pk}"],
     )
     admin.log_deletions(request, Cluster.objects.filter(pk=cluster.pk))

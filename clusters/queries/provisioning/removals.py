@@ -41,6 +41,13 @@ class RemovalView:
     old_data: tuple[OldData, ...] = ()
     # Another panel manages it, so that it is only disconnected.
     is_taken_over: bool = False
+    is_managed: bool = True
+
+    @property
+    def suggests_snapshot(self) -> bool:
+        """Return whether the data is removed, and a final snapshot can be taken."""
+        is_creating = self.running is not None and self.running.kind == "create"
+        return self.is_managed and not (self.is_taken_over or is_creating)
 
 
 def preview_removal(name: str) -> RemovalView:
@@ -71,6 +78,7 @@ def preview_removal(name: str) -> RemovalView:
         in_units=spec.capabilities.units,
         old_data=spec.old_data,
         is_taken_over=bool(cluster.taken_over_by),
+        is_managed=cluster.is_managed,
     )
 
 

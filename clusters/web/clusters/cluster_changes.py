@@ -127,11 +127,8 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
         authorize_action(get_actor(request), actions.delete_cluster)
         require_unprotected(name)
         removal = queries.preview_removal(name)
-        running = removal.running
-        is_creating = running is not None and running.kind == "create"
-        snapshot = not is_creating and request.GET.get("snapshot") != "off"
-        snapshot = snapshot and cluster_connection(name) is None  # its data stays
-        initial = {"key": uuid4(), "snapshot": snapshot and not removal.is_taken_over}
+        snapshot = removal.suggests_snapshot and request.GET.get("snapshot") != "off"
+        initial = {"key": uuid4(), "snapshot": snapshot}
         return _render_confirmation(request, name, DeleteForm(initial=initial))
     form = DeleteForm(request.POST)
     form.is_valid()

@@ -67,7 +67,10 @@ def test_the_page_protects_and_marks_the_cluster(admin):
 
 def test_the_admin_site_protects_and_refuses(admin, cluster):
     selected = {"_selected_action": cluster.pk}
-    typed = {f"confirm_{cluster.pk}": "a", f"generation_{cluster.pk}": 1}
+    typed = {
+        f"confirm_{cluster.pk}": "a",
+        f"generation_{cluster.pk}": cluster.generation,
+    }
 
     admin.post(ADMIN, action="protect", **selected)
 
@@ -80,9 +83,11 @@ def test_the_admin_site_protects_and_refuses(admin, cluster):
 
 def test_rest_and_commands_protect_and_refuse(cluster, external, api, manage):  # noqa: F811
     for name in ("a", "k8s"):
-        answer = api.put(f"/clusters/{name}/protection/", {"protected": True})
+        answer = api.send("PUT", f"/clusters/{name}/protection/", {"protected": True})
         assert answer.json()["is_protected"]
-        refused = api.delete(f"/clusters/{name}/?confirm={name}&skip_unreachable=true")
+        refused = api.send(
+            "DELETE", f"/clusters/{name}/?confirm={name}&skip_unreachable=true"
+        )
         assert (refused.status_code, refused.json()["code"]) == (
             409,
             "cluster_protected",
