@@ -171,6 +171,7 @@ class Cluster(ClusterApiView):
 class Protection(ClusterApiView):
     """Whether a cluster can be deleted or disconnected."""
 
+    http_method_names = ("put",)
     performs = actions.set_protected
 
     @extend_schema(
