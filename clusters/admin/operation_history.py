@@ -52,6 +52,7 @@ class StepAdmin(ReadOnlyAdmin):
         "result_text",
         "progress_data",
         "result_data",
+        "observed_data",
         "fence",
         "attempts",
         "started_at",
@@ -67,6 +68,7 @@ class StepAdmin(ReadOnlyAdmin):
     time = duration_column
     progress_data = column(_("progress"), "progress", format_json)
     result_data = column(_("result"), "result", format_json)
+    observed_data = column(_("observed"), "observed", format_json)
 
     @admin.display(description=_("step"), ordering="kind")
     def what(self, step: StepRecord) -> str:

@@ -5,6 +5,7 @@ from typing import ClassVar
 from django.contrib import admin
 from django.db.models import QuerySet
 from django.http import HttpRequest
+from django.template.loader import render_to_string
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 from django.utils.translation import gettext
@@ -28,8 +29,9 @@ from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.text import say
 from clusters.models import Event, Host, Operation, StepRecord
 from clusters.queries.codes import format_actor
+from clusters.queries.operations.membership import membership_cells, membership_rows
 from clusters.queries.step_titles import format_step
-from clusters.queries.texts import translate_evidence
+from clusters.queries.texts import showing_details, translate_evidence
 
 
 class StepInline(ReadOnlyMixin, admin.TabularInline):
@@ -83,7 +85,7 @@ class OperationAdmin(ReadOnlyAdmin):
     actions = ("retry", "pause", "resume", "take_back", "cancel")
     inlines: ClassVar = [StepInline]
     fieldsets = (
-        (None, {"fields": ("watch", "kind", "of_cluster", "state", "log")}),
+        (None, {"fields": ("watch", "kind", "of_cluster", "state", "members", "log")}),
         (_("Result"), {"fields": ("why", "do", "evidence_lines", "code")}),
         (
             _("Requested"),
@@ -186,6 +188,16 @@ class OperationAdmin(ReadOnlyAdmin):
         if operation.cluster is None:
             return gettext("%(name)s (deleted)") % {"name": operation.cluster_name}
         return row_link(operation.cluster)
+
+    @admin.display(description=_("members"))
+    def members(self, operation: Operation) -> str:
+        with showing_details():
+            members = membership_rows(operation, operation.steps.all())
+        if not members:
+            return "-"
+        headings, *rows = membership_cells(members)
+        context = {"headings": headings, "rows": zip(members, rows, strict=True)}
+        return render_to_string("admin/clusters/membership.html", context)
 
     @admin.display(description=_("log"))
     def log(self, operation: Operation) -> SafeString:

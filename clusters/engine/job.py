@@ -6,6 +6,7 @@ from datetime import timedelta
 
 from clusters.core.labels import object_labels
 from clusters.core.observed import HostFacts, MemberReport, ObservedObject
+from clusters.core.operations.observations import StepObservation
 from clusters.core.plan import Step
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.discovery.base import Discovery
@@ -58,7 +59,8 @@ class Job:
     since the step began. `skips_unreachable` is set in a delete that does not wait for
     unreachable hosts, and `is_creating_cluster` while a new cluster is being created.
     `restores_snapshot` is set if the operation may start members from a snapshot.
-    `skips` is set during the rollback of a change.
+    `skips` is set during the rollback of a change. `observed` is what earlier attempts
+    saw of the members, and `record` updates its keys.
     """
 
     spec: ClusterSpec
@@ -80,6 +82,8 @@ class Job:
     is_creating_cluster: bool = False
     restores_snapshot: bool = False
     skips: RollbackSkips | None = None
+    observed: StepObservation = field(default_factory=StepObservation)
+    record: Callable[[StepObservation], None] = lambda _: None
 
     @property
     def driver(self) -> Driver:

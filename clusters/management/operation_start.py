@@ -13,6 +13,7 @@ from clusters.management import durations
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.progress import NullDisplay, follow_operation, stopped_message
 from clusters.management.progress_display import select_display
+from clusters.management.tables import membership_table
 from clusters.models import Operation
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress
@@ -100,6 +101,8 @@ class OperationStartCommand(PanelCommand):
             raise
         if progress is None:
             return self._report_timeout(args, operation)
+        if progress.membership and not args.json:
+            self.print_line("\n".join(membership_table(progress.membership)))
         return self._report_result(args, progress)
 
     def _report_started(self, args: Namespace, operation: Operation) -> None:

@@ -6,7 +6,7 @@ from typing import Protocol
 from django.utils import timezone
 
 from clusters.management.progress import ProgressDisplay
-from clusters.management.tables import truncate
+from clusters.management.tables import membership_table, truncate
 from clusters.management.terminal.current import current_terminal
 from clusters.models.step import StepState
 from clusters.queries import EventLine, OperationProgress
@@ -15,6 +15,7 @@ from clusters.queries.step_titles import format_step
 
 BAR_WIDTH = 24
 _CLEAR_LINE = "\r\x1b[K"
+_CLEAR_LINE_ABOVE = "\x1b[A\x1b[K"
 _LEVEL_PREFIXES: Mapping[str, str] = {"info": "", "warn": "! ", "error": "x "}
 
 
@@ -31,11 +32,15 @@ def select_display(output: Output) -> ProgressDisplay:
 
 
 class LineDisplay:
-    """Prints each log line with the number of steps completed so far."""
+    """Prints each log line with the number of steps completed so far.
+
+    It also prints each new diagnosis of a member that the operation waits for.
+    """
 
     def __init__(self, output: Output) -> None:
         self.output = output
         self.done = 0
+        self.explained: set[tuple[str, str]] = set()
 
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
         for line in lines:
@@ -43,6 +48,12 @@ class LineDisplay:
             self.output.write(
                 f"[{self.done}/{progress.steps_total}] {_format_line(line)}"
             )
+        logged = {step.message for step in progress.steps}
+        for member in () if progress.is_over else progress.membership:
+            reason = (member.name, member.why)
+            if member.why and member.why not in logged and reason not in self.explained:
+                self.explained.add(reason)
+                self.output.write(f"{member.name}: {member.notes[0]}")
         self.output.flush()
 
     def note(self, message: str) -> None:
@@ -54,27 +65,34 @@ class LineDisplay:
 
 
 class BarDisplay:
-    """Redraws a progress bar, printing only warnings and errors above it."""
+    """Redraws the members and a progress bar, with only warnings and errors above."""
 
     def __init__(self, output: Output) -> None:
         self.output = output
+        self.rows = 0
 
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
         for line in lines:
             if line.level != "info":
-                self.output.write(f"{_CLEAR_LINE}{_format_line(line)}")
+                self.output.write(f"{self._erase()}{_format_line(line)}")
         columns = current_terminal().columns() - 1
-        self.output.write(
-            _CLEAR_LINE + truncate(format_bar(progress), columns), ending=""
-        )
+        table = membership_table(progress.membership)
+        drawn = (truncate(line, columns) for line in (*table, format_bar(progress)))
+        self.output.write(self._erase() + "\n".join(drawn), ending="")
+        self.rows = len(table)
         self.output.flush()
 
     def note(self, message: str) -> None:
-        self.output.write(f"{_CLEAR_LINE}{message}")
+        self.output.write(f"{self._erase()}{message}")
 
     def end(self) -> None:
-        self.output.write(_CLEAR_LINE, ending="")
+        self.output.write(self._erase(), ending="")
         self.output.flush()
+
+    def _erase(self) -> str:
+        """Return the codes that erase the bar and the rows above it."""
+        rows, self.rows = self.rows, 0
+        return _CLEAR_LINE + _CLEAR_LINE_ABOVE * rows
 
 
 def format_bar(progress: OperationProgress) -> str:

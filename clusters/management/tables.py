@@ -8,6 +8,7 @@ from django.utils.translation import gettext as _
 
 from clusters.queries import MemberRow
 from clusters.queries.codes import translate_code
+from clusters.queries.operations.membership import MemberProgressRow, membership_cells
 
 GAP = "  "
 
@@ -70,6 +71,16 @@ def member_table(members: Sequence[MemberRow]) -> list[str]:
         _("DB SIZE"),
     )
     return format_table([headings, *map(_member_row, members)])
+
+
+def membership_table(members: Sequence[MemberProgressRow]) -> list[str]:
+    """Format an operation's members, with each one's notes below the table."""
+    if not members:
+        return []
+    headings, *rows = membership_cells(members)
+    table = format_table([[heading.upper() for heading in headings], *rows])
+    notes = (f"{m.name}: {note}" for m in members for note in m.notes)
+    return [_printable(" ".join(line.splitlines())) for line in (*table, *notes)]
 
 
 def _printable(text: str) -> str:

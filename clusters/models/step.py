@@ -50,6 +50,8 @@ class StepRecord(models.Model):
     message = models.JSONField(default=dict)
     progress = models.JSONField(default=dict)
     result = models.JSONField(default=dict)
+    # A `StepObservation`: what the step saw of the members
+    observed = models.JSONField(default=dict, db_default={})
     fence = models.PositiveBigIntegerField(_("fencing token"), default=0)
     attempts = models.PositiveIntegerField(_("attempts"), default=0)
     started_at = models.DateTimeField(_("started at"), null=True)
@@ -138,6 +140,7 @@ def reset_turn(operation: Operation, turn: Turn) -> None:
         message={},
         progress={},
         result={},
+        observed={},
         attempts=0,
         started_at=None,
         finished_at=None,

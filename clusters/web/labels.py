@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from django.utils.functional import Promise
+from django.utils.functional import Promise, lazy
 from django.utils.translation import gettext_lazy as _
 from django.utils.translation import pgettext_lazy
 
@@ -11,12 +11,14 @@ from clusters.core.discovery_config import StoreProtocol
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.migration.results import CopyOutcome
 from clusters.core.observed import OrphanKind
+from clusters.core.operations.membership import MilestoneState
 from clusters.core.spec import BootstrapMode, Role
 from clusters.models.discovery_token import TokenState
 from clusters.models.operation import OperationState, Via
 from clusters.models.step import StepState
 from clusters.queries.discovery.tokens import EXPIRED
 from clusters.queries.members.rows import DAMAGED, HUNG, STOPPED_BY_USER, Condition
+from clusters.queries.operations.membership import format_state
 from clusters.queries.operations.progress import INCOMPLETE, PAUSED
 
 LazyText = str | Promise
@@ -106,6 +108,17 @@ STEP: Mapping[str, StateStyle] = {
     StepState.SUCCEEDED: StateStyle(StepState.SUCCEEDED.label, "good", "check"),
     StepState.FAILED: StateStyle(StepState.FAILED.label, "bad", "cross"),
     StepState.CANCELLED: StateStyle(StepState.CANCELLED.label, "idle", "minus"),
+}
+
+MILESTONE: Mapping[str, StateStyle] = {
+    state: StateStyle(lazy(format_state, str)(state), tone, icon)
+    for state, tone, icon in (
+        (MilestoneState.PENDING, "idle", "clock"),
+        (MilestoneState.WAITING, "busy", "turning"),
+        (MilestoneState.REACHED, "good", "check"),
+        (MilestoneState.FAILED, "bad", "cross"),
+        (MilestoneState.NOT_CHECKED, "idle", "minus"),
+    )
 }
 
 CHECK: Mapping[str, StateStyle] = {

@@ -17,6 +17,7 @@ from clusters.queries.backups.restore_result import find_restore_result
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.operations.progress import EventLine
+from clusters.web.membership import membership_table
 from clusters.web.migration_links import migration_url
 from clusters.web.parameters import (
     choice_param,
@@ -67,6 +68,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
         "restored": find_restore_result(progress),
         "timeline": build_timeline(progress),
         "ways_out": [*remedy_links(progress), *new_store_links(request, progress)],
+        "membership": membership_table(progress.membership),
         "migration_url": migration_url(request, progress),
         "open_step": _find_open_step(progress),
         **_connect_context(progress),

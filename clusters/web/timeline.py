@@ -75,7 +75,7 @@ class Timeline:
     """The forward and rollback phases; `has_hosts` if they span several hosts.
 
     `missed` holds the steps that never started because the operation ended. `evidence`
-    omits lines that repeat the explanation.
+    omits lines that repeat the explanation. `current` is the first running step.
     """
 
     phases: tuple[Phase, ...]
@@ -85,6 +85,7 @@ class Timeline:
     total: int
     has_hosts: bool
     evidence: tuple[str, ...] = ()
+    current: TimelineStep | None = None
 
 
 def build_timeline(operation: OperationProgress) -> Timeline:
@@ -92,6 +93,7 @@ def build_timeline(operation: OperationProgress) -> Timeline:
     backward = [step for step in operation.steps if step.rollback]
     is_past = operation.is_over or bool(backward)
     missed = [step for step in forward if is_past and _never_started(step)]
+    running = (s for s in backward or forward if s.state == StepState.RUNNING)
     return Timeline(
         phases=_phases(step for step in forward if step not in missed),
         rollback=_phases(backward),
@@ -100,6 +102,7 @@ def build_timeline(operation: OperationProgress) -> Timeline:
         total=len(forward),
         has_hosts=len({step.host for step in forward if step.host}) > 1,
         evidence=tuple(x for x in operation.evidence if x != operation.explanation),
+        current=next((TimelineStep(s, _gauge(s.progress)) for s in running), None),
     )
 
 

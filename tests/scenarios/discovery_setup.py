@@ -3,6 +3,7 @@
 import ipaddress
 import os
 import re
+import subprocess
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -28,6 +29,8 @@ from tests.up.panels import Panel
 
 LINES = ("3.4", "3.5", "3.6", "3.7")
 DOMAIN = "grid.test"
+# `build_delayed_etcd` delays the members of this name.
+SLOW = "slow3"
 # Limit for each process of the panel, including its members.
 MAX_MEMORY = 100 * 1024**3
 KINDS = {"docker": "containers", "local": "processes"}
@@ -96,8 +99,9 @@ class DiscoveryPanel:
     def publish(self, body: dict[str, Any]) -> str:
         """Add the cluster's records to the test's zone and return its domain."""
         domain = f"{body['name']}.{DOMAIN}"
+        names = body.get("member_names")
         for number, port in enumerate(body["peer_ports"][: body["size"]], 1):
-            target = f"etcd{number}.{domain}"
+            target = f"{names[number - 1] if names else f'etcd{number}'}.{domain}"
             name = f"_etcd-server{'-ssl' if body.get('tls') else ''}._tcp.{domain}"
             self.servers.records += [
                 SrvRecord(name=name, target=target, port=port),
@@ -147,6 +151,37 @@ def start_discovery_panel(folder: Path, **environment: str) -> Iterator[Discover
             remove_members(panel)
             for name in stores.values():
                 remove_containers(name)
+
+
+# A compiled program, because the panel does not accept a script as etcd.
+WRAPPER = """package main
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"time"
+)
+
+func main() {
+	for strings.Contains(strings.Join(os.Args, " "), "--name=%s") {
+		if _, err := os.Stat("%s"); err != nil {
+			break
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+	panic(syscall.Exec("%s", os.Args, os.Environ()))
+}
+"""
+
+
+def build_delayed_etcd(folder, line, late) -> str:
+    """Build a wrapper around the real etcd that delays one member."""
+    source = folder / "wait.go"
+    source.write_text(WRAPPER % (SLOW, late, dependencies.etcd_dir(line) / "etcd"))
+    command = ["go", "build", "-o", folder / "etcd", source]
+    subprocess.run(command, check=True, timeout=600)
+    return str(folder)
 
 
 def _folders() -> list[str]:

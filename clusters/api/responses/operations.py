@@ -4,7 +4,9 @@ from rest_framework.serializers import CharField, ListField
 
 from clusters.api.responses.base import Answer, client_notes_field
 from clusters.api.responses.derived import derived_from, described
+from clusters.core.operations.membership import Milestone, MilestoneState
 from clusters.models.operation import OperationKind
+from clusters.queries.operations.membership import MemberProgressRow
 from clusters.queries.operations.progress import (
     EventLine,
     OperationProgress,
@@ -54,6 +56,21 @@ class StepAnswer(Answer):
     )
 
 
+@derived_from(MemberProgressRow)
+class MemberProgressAnswer(Answer):
+    """What an operation observed of one member."""
+
+    milestones = described(
+        f"The state of each milestone that the operation has for this member. "
+        f"Keys: {', '.join(Milestone)}. Values: {', '.join(MilestoneState)}."
+    )
+    rollback = described("The same for the operation's rollback; otherwise empty.")
+    is_leader = described("It was the leader when the operation last looked.")
+    version = described("The etcd version that it was seen serving; otherwise empty.")
+    why = described("Why it waits or has failed; otherwise empty.")
+    advice = described("What to do about it, if its log shows a known cause.")
+
+
 @derived_from(OperationProgress)
 class OperationAnswer(OperationRowAnswer):
     """One operation with its steps."""
@@ -62,6 +79,9 @@ class OperationAnswer(OperationRowAnswer):
     evidence = described("Log lines that show the reason.")
     remedy = described("What the panel can do about it, as a code; otherwise empty.")
     steps = StepAnswer(many=True)
+    membership = MemberProgressAnswer(
+        many=True, help_text="Empty unless the operation starts or stops members."
+    )
     can_skip_snapshot = described(
         "The operation stopped at its safety snapshot and changed nothing. A retry "
         "with `?snapshot=false` continues without one."

@@ -186,7 +186,7 @@ class Journal:
 
     def record(self, records: Sequence[StepRecord], lines: Sequence[LogLine]) -> None:
         """Write steps' results, and what they change in the definition."""
-        fields = ["state", "message", "progress", "result", "finished_at"]
+        fields = ["state", "message", "progress", "result", "observed", "finished_at"]
         done = [record for record in records if record.state == StepState.SUCCEEDED]
 
         def body() -> None:
@@ -201,8 +201,8 @@ class Journal:
             self.operation.cluster = None
 
     def write_progress(self, records: Sequence[StepRecord]) -> None:
-        """Store the progress of steps without adding log lines."""
-        self.write(body=lambda: _update(records, ["progress"]))
+        """Store the progress and observations of steps without adding log lines."""
+        self.write(body=lambda: _update(records, ["progress", "observed"]))
         log_notifications.notify_new_lines(str(self.operation.pk))
 
     def decide(self, build_entry: Callable[[Operation], JournalEntry | None]) -> None:

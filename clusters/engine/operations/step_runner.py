@@ -11,6 +11,7 @@ from django.db.models import QuerySet
 
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import TRY_AGAIN
+from clusters.core.operations.observations import StepObservation
 from clusters.core.outcome import Failed, NotYet, Outcome
 from clusters.core.plan import Step, StepKind
 from clusters.core.plan.definition import apply_step
@@ -67,6 +68,7 @@ class StepRunner:
         self.running: dict[Future[Outcome], StepRecord] = {}
         self.not_before: dict[int, float] = {}
         self.stored_progress: dict[int, Mapping[str, int | str]] = {}
+        self.stored_observations: dict[int, StepObservation] = {}
         self.reports: dict[str, MemberReport] = {}
         self.scratch: dict[int, dict[str, str]] = {}
         self.accepted = frozenset(journal.operation.request.get("accept") or ())
@@ -110,6 +112,7 @@ class StepRunner:
         wanted = operation.steps.filter(rollback=bool(operation.ending))
         self.records = list(wanted.order_by("seq"))
         self.not_before = {}
+        self.stored_observations = {r.seq: r.observed for r in self.records}
         for record in self.records:
             self._apply_result(record)
 
@@ -277,6 +280,8 @@ class StepRunner:
             restores_snapshot=self.journal.operation.rules.restores_snapshot,
             skips_unreachable="skip_unreachable" in self.journal.operation.request,
             skips=find_skips(self.journal.operation, self.records),
+            observed=record.observed,
+            record=lambda observed: self._set_observed(record, observed),
         )
 
     def _guard(self, record: StepRecord, unconfirmed: list[Step]) -> None:
@@ -306,6 +311,9 @@ class StepRunner:
     ) -> None:
         record.progress = dict(numbers)  # stored by the next `_collect`
 
+    def _set_observed(self, record: StepRecord, observed: StepObservation) -> None:
+        record.observed = record.observed | observed  # stored by the next `_collect`
+
     def _collect(self) -> None:
         finished, _ = wait(
             self.running, timeout=_COLLECT_TIMEOUT, return_when=FIRST_COMPLETED
@@ -323,11 +331,13 @@ class StepRunner:
                     lines.append(line)
         finally:  # record the other results even if one raised
             self._record(updated, lines)
+        self._write_observations()
 
     def _record(self, updated: list[StepRecord], lines: list[LogLine]) -> None:
         """Store all newly finished steps in one transaction."""
         if updated:
             self.journal.record(updated, lines)
+            self.stored_observations.update((r.seq, r.observed) for r in updated)
         for record in updated:
             failpoints.trigger_failpoint(record.kind, "after_record")
             self._apply_result(record)
@@ -341,6 +351,14 @@ class StepRunner:
         self.stored_progress.update((record.seq, record.progress) for record in moving)
         if moving:
             self.journal.write_progress(moving)
+
+    def _write_observations(self) -> None:
+        """Store what waiting steps saw, if it changed while their message did not."""
+        stored = self.stored_observations
+        changed = [r for r in self.records if r.observed != stored[r.seq]]
+        stored.update((record.seq, record.observed) for record in changed)
+        if changed:
+            self.journal.write_progress(changed)
 
     def _enforce_timeout(self, record: StepRecord, outcome: Outcome) -> Outcome:
         if not isinstance(outcome, NotYet) or self.stopping.is_set():

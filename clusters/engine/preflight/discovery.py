@@ -3,10 +3,10 @@
 The same findings fill a Check's lines and decide the first steps of a create.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from clusters.core.discovery.dns import build_zone, zone_lines
-from clusters.core.discovery.dns.findings import zone_findings
+from clusters.core.discovery.dns.findings import find_listed_members, zone_findings
 from clusters.core.discovery_config import ObservedStore, ObservedToken
 from clusters.core.errors import BackendError
 from clusters.core.findings import Finding, FindingLevel
@@ -25,8 +25,15 @@ MAX_CLOCK_SKEW_SECONDS = 1.0
 NEW_TOKEN = say("A token works for only one cluster, once. Use a new one.")
 
 
-def check_discovery(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
-    """Yield all findings about member discovery, most important first."""
+def check_discovery(
+    spec: ClusterSpec,
+    backends: Backends,
+    on_listed: Callable[[list[str]], None] = lambda _: None,
+) -> Iterator[Finding]:
+    """Yield all findings about member discovery, most important first.
+
+    `on_listed` gets the members whose records are in the user's DNS zone.
+    """
     if spec.bootstrap == BootstrapMode.STATIC:
         return
     try:
@@ -37,7 +44,7 @@ def check_discovery(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
         if spec.has_own_dns:
             yield from _check_dns_image(spec, backends)
         else:
-            yield from _check_zone(spec, backends)
+            yield from _check_zone(spec, backends, on_listed)
     except BackendError as error:
         yield _build_finding(FindingLevel.BLOCK, error.code, error.text, error.advice)
 
@@ -180,11 +187,15 @@ def _check_dns_image(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]
     yield _build_finding(FindingLevel.NOTE, "dns_image_absent", text)
 
 
-def _check_zone(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
+def _check_zone(
+    spec: ClusterSpec, backends: Backends, on_listed: Callable[[list[str]], None]
+) -> Iterator[Finding]:
     """Query each record on the same name servers that the members will use."""
     zone = build_zone(spec)
     servers = backends.discovery_context.name_servers(spec.ticket.name_servers)
-    found = zone_findings(zone, servers.inspect(zone))
+    answers = servers.inspect(zone)
+    on_listed(find_listed_members(zone, answers))
+    found = zone_findings(zone, answers)
     yield from found
     if any(finding.level == FindingLevel.BLOCK for finding in found):
         lines = "\n".join(zone_lines(zone))

@@ -24,7 +24,10 @@ class CheckDiscovery(StepHandler):
     """Run the preflight checks of the discovery store, service or zone."""
 
     def observe(self, job: Job) -> tuple[Finding, ...]:
-        return tuple(check_discovery(job.spec, job.backends))
+        def record(names: list[str]) -> None:
+            job.record({"confirmed": names})
+
+        return tuple(check_discovery(job.spec, job.backends, record))
 
     def evaluate(self, job: Job, observed: tuple[Finding, ...]) -> Outcome | None:
         return evaluate_findings(observed, job.accepted)
@@ -98,8 +101,14 @@ class AwaitRegistration(StepHandler):
         self, job: Job, observed: ObservedToken | Unavailable | None
     ) -> Outcome | None:
         spec = job.spec
-        registered = list(filter(None, job.scratch.get("registered", "").split(",")))
+        # An earlier slice may have seen registrations in a registry that is now down.
+        names = job.scratch.get(
+            "registered", ",".join(job.observed.get("confirmed", ()))
+        )
+        registered = list(filter(None, names.split(",")))
         awaited = [m.name for m in spec.voters if m.name not in registered]
+        is_down = isinstance(observed, Unavailable)
+        job.record({"confirmed": registered, "is_incomplete": is_down})
         if not awaited or isinstance(check_formation(spec, job.reports), Done):
             names = ", ".join(registered) or "-"
             return Done(message=say("registered: {names}", names=names))

@@ -7,7 +7,7 @@ from clusters.core.discovery.dns.coredns import (
     corefile,
     zone_file,
 )
-from clusters.core.discovery.dns.findings import zone_findings
+from clusters.core.discovery.dns.findings import find_listed_members, zone_findings
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.labels import spec_hash
 from clusters.core.names import LABEL
@@ -89,12 +89,15 @@ class AwaitDns(StepHandler):
     def observe(self, job: Job) -> tuple[Finding, ...] | None:
         address = services_of(job.driver).published_udp(job.step.target, DNS_PORT)
         if not address:
+            job.record({"confirmed": []})
             observed = job.driver.find_instance(job.step.target)
             runs = observed is not None and observed.state == RunState.RUNNING
             return () if runs else None
         zone = build_zone(job.spec)
         servers = job.backends.discovery_context.name_servers((address,))
-        return zone_findings(zone, servers.inspect(zone))
+        answers = servers.inspect(zone)
+        job.record({"confirmed": find_listed_members(zone, answers)})
+        return zone_findings(zone, answers)
 
     def evaluate(
         self, job: Job, observed: tuple[Finding, ...] | None

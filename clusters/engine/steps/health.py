@@ -25,6 +25,7 @@ from clusters.core.operations.advice import (
     repair_first,
     with_command,
 )
+from clusters.core.operations.observations import build_problem, summarize_reports
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.spec import MemberSpec
@@ -40,6 +41,7 @@ from clusters.engine.steps.interrupted_members import (
 )
 from clusters.engine.steps.members import exit_failure
 from clusters.engine.steps.peer_links import check_peer_links, link_failure
+from clusters.engine.steps.stuck_members import record_stuck_members
 
 # For a second probe, before a missing answer fails an operation.
 EXTENDED_PROBE_TIMEOUT = 5.0
@@ -61,13 +63,24 @@ class AwaitHealth(StepHandler):
     def observe(self, job: Job) -> ProbeResults:
         reports = probe_members(job.spec, job.backends)
         job.reports.update(reports)
+        # Another etcd may answer on a member's port.
+        joined = {
+            m.name: report
+            for m in job.spec.voters
+            if (report := reports[m.name]).serves
+            and report.member_id == job.spec.predicted_member_id(m)
+        }
+        job.record(summarize_reports(joined) | {"confirmed": list(joined)})
+        record_stuck_members(job, {n: r for n, r in reports.items() if n not in joined})
         unreachable = [m for m in job.spec.peers if not reports[m.name].reachable]
         return ProbeResults(reports=reports, ended=find_exited(job, unreachable))
 
     def evaluate(self, job: Job, observed: ProbeResults) -> Outcome | None:
         for ended in observed.ended:
             if not should_restart(job, ended):
-                return exit_failure(job, ended.name, ended)
+                failure = exit_failure(job, ended.name, ended)
+                job.record({"problems": {ended.member: build_problem(failure.why)}})
+                return failure
         if observed.ended:
             return None
         outcome = check_formation(job.spec, observed.reports)
@@ -102,11 +115,13 @@ class AwaitMember(StepHandler):
             ):
                 return _with_quorum_status(job, problem)
         if is_member_serving(job.spec, job.member, observed.reports[job.member.name]):
+            job.record(summarize_reports(observed.reports))
             found = observed.reports[job.member.name].version
             known = {None, Version.parse(job.spec.version)}
             if job.spec.has_new_image and Version.parse(found) not in known:
                 return _wrong_version_failure(job, found)
             return Done(message=say("{name} is serving", name=job.member.name))
+        record_stuck_members(job, observed.reports)
         reason = say("{name} is not serving yet", name=job.member.name)
         return NotYet(why=reason, retry_in=POLL_SECONDS)
 

@@ -8,6 +8,7 @@ from clusters.core.etcd.topology import quorum
 from clusters.core.health.partitions import parse_active_peers
 from clusters.core.observed import ListedMember, ObservedInstance, RunState
 from clusters.core.operations.advice import TRY_AGAIN, repair_first
+from clusters.core.operations.observations import summarize_reports
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
@@ -191,6 +192,7 @@ def instance_failure(job: Job, observed: ObservedInstance | None) -> Failed | No
 def fetch_membership(job: Job, seconds: float = PROBE_TIMEOUT) -> MembershipState:
     """Fetch the member list from a serving voter, preferably the leader."""
     reports = probe_members(job.spec, job.backends, seconds)
+    job.record(summarize_reports(reports))
     serving = {name: report for name, report in reports.items() if report.serves}
     if not serving:
         raise Unavailable(

@@ -18,7 +18,7 @@ from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.drill_lines import report_json, report_lines
 from clusters.management.progress import NullDisplay, follow_operation
 from clusters.management.progress_display import LineDisplay
-from clusters.management.tables import format_table
+from clusters.management.tables import format_table, membership_table
 from clusters.models.operation import OperationState
 from clusters.queries import EventLine, OperationProgress
 from clusters.queries.backups.drill_reports import operation_drill
@@ -85,6 +85,8 @@ class Command(PanelCommand):
             headings = (_("STEP"), _("HOST"), _("STATE"), _("DURATION"), _("MESSAGE"))
             rows = [headings, *map(_step_row, progress.steps)]
             self.print_table(["", *format_table(rows)])
+        if progress.membership:
+            self.print_line("\n".join(["", *membership_table(progress.membership)]))
         self.print_line()
         self.print_line(_("State: %s") % translate_code(progress.condition))
         if drill := operation_drill(progress):

@@ -19,6 +19,7 @@ from clusters.models.compiled import compiled_once
 from clusters.models.operation import FAILED_STATES, OperationKind, OperationState
 from clusters.models.step import StepState, get_rolling_progress
 from clusters.queries.codes import format_actor, format_kind
+from clusters.queries.operations.membership import MemberProgressRow, membership_rows
 from clusters.queries.texts import translate, translate_evidence, translate_stored
 
 PAGE_SIZE = 50
@@ -120,6 +121,7 @@ class OperationProgress(OperationRow):
     latest_member: str
     last_event: int
     cluster_exists: bool
+    membership: tuple[MemberProgressRow, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -185,7 +187,8 @@ def operation_row(operation: Operation) -> OperationRow:
 def operation_progress(operation_id: uuid.UUID) -> OperationProgress:
     operation = _find(operation_id)
     course = get_rolling_progress(operation)
-    steps = tuple(_step(row, course) for row in _steps_of(operation.pk))
+    records = list(_steps_of(operation.pk))
+    steps = tuple(_step(record, course) for record in records)
     return OperationProgress(
         **_row(operation),
         advice=translate_stored(operation.advice),
@@ -202,6 +205,7 @@ def operation_progress(operation_id: uuid.UUID) -> OperationProgress:
         **_pause_fields(operation, course),
         last_event=operation.last_event,
         cluster_exists=operation.cluster_id is not None,
+        membership=membership_rows(operation, records),
     )
 
 

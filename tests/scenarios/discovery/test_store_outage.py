@@ -5,13 +5,13 @@ a new token.
 """
 
 import os
-import subprocess
 
 import pytest
 
-from tests import dependencies
 from tests.discovery_services.stores import v2_store, v3_store
 from tests.scenarios.discovery_setup import (
+    SLOW,
+    build_delayed_etcd,
     count_waiting,
     start_discovery_panel,
     version,
@@ -20,7 +20,6 @@ from tests.scenarios.panels import find_member_processes, unique
 from tests.up.panels import until
 
 LINES = ("3.6", "3.7")
-SLOW = "slow3"
 # Bootstrap timeout: long enough for two members to register, and later for three to
 # form.
 DEADLINE = 30
@@ -36,7 +35,7 @@ def late(tmp_path_factory):
 @pytest.fixture(scope="module")
 def discovery_panel(tmp_path_factory, late):
     folders = [
-        _build_delayed_etcd(tmp_path_factory.mktemp(line), line, late) for line in LINES
+        build_delayed_etcd(tmp_path_factory.mktemp(line), line, late) for line in LINES
     ]
     with start_discovery_panel(
         tmp_path_factory.mktemp("lost"),
@@ -44,37 +43,6 @@ def discovery_panel(tmp_path_factory, late):
         ETCDPANEL_BOOTSTRAP_SECONDS=f"{DEADLINE}",
     ) as started_panel:
         yield started_panel
-
-
-# A compiled program, because the panel does not accept a script as etcd.
-WRAPPER = """package main
-
-import (
-	"os"
-	"strings"
-	"syscall"
-	"time"
-)
-
-func main() {
-	for strings.Contains(strings.Join(os.Args, " "), "--name=%s") {
-		if _, err := os.Stat("%s"); err != nil {
-			break
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	panic(syscall.Exec("%s", os.Args, os.Environ()))
-}
-"""
-
-
-def _build_delayed_etcd(folder, line, late) -> str:
-    """Build a wrapper around the real etcd that delays one member."""
-    source = folder / "wait.go"
-    source.write_text(WRAPPER % (SLOW, late, dependencies.etcd_dir(line) / "etcd"))
-    command = ["go", "build", "-o", folder / "etcd", source]
-    subprocess.run(command, check=True, timeout=600)
-    return str(folder)
 
 
 @pytest.fixture(params=MODES)

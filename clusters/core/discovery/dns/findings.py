@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping
 from clusters.core.discovery.dns import (
     ObservedZone,
     Zone,
+    ZoneMember,
     address_records,
     client_records,
 )
@@ -48,6 +49,22 @@ def zone_findings(
         for f in compare_zone(zone, answering[side[0]], ", ".join(side))
     )
     return (*unresponsive, *disagreement, *compared)
+
+
+def find_listed_members(zone: Zone, observed: Mapping[str, ObservedZone]) -> list[str]:
+    """Return the members whose records are correct on every server that answers."""
+    answers = [answer for answer in observed.values() if not answer.code]
+    return [
+        member.name
+        for member in zone.members
+        if answers and all(_is_listed(zone, member, answer) for answer in answers)
+    ]
+
+
+def _is_listed(zone: Zone, member: ZoneMember, answer: ObservedZone) -> bool:
+    targets = {(r.target, r.port) for r in answer.srv.get(zone.server_name, ())}
+    has_address = set(answer.addresses.get(member.fqdn, ())) == {member.address}
+    return has_address and (member.fqdn, member.peer_port) in targets
 
 
 def compare_zone(
