@@ -9,6 +9,25 @@ from tests.admin.conftest import LIST, change_url, end
 OPERATIONS = reverse("admin:clusters_operation_changelist")
 
 
+def test_operation_page_shows_each_members_progress(root, ask):
+    operation = ask()
+    members = [{"name": "etcd1", "host": "local", "role": "voter"}]
+    Operation.objects.update(plan={"spec": {"members": members}})
+    problem = {"why": {"text": "<b>stuck</b>", "params": {}}, "advice": {}}
+    StepRecord.objects.create(
+        operation=operation,
+        seq=1,
+        kind="await_member",
+        target="etcd1",
+        state="running",
+        started_at=operation.created_at,
+        observed={"problems": {"etcd1": problem}},
+    )
+    html = root.get(change_url(operation)).content.decode()
+    assert "<td>etcd1</td><td>local</td><td>waiting</td>" in html
+    assert "&lt;b&gt;stuck&lt;/b&gt;</td>" in html
+
+
 def test_operation_page_shows_the_failure_and_all_steps(root, ask):
     operation = ask()
     end(operation, "failed")

@@ -5,6 +5,7 @@ import os
 import sys
 import sysconfig
 from datetime import timedelta
+from itertools import pairwise
 from types import SimpleNamespace
 
 import pytest
@@ -271,9 +272,13 @@ def test_terminal_progress_redraws_one_line(create, late_worker, world):
     assert done.code == 0
     drawn = done.out.split("\r\x1b[K")
     assert drawn[1].startswith("[------------------------] 0/0  queued")
-    assert any("etcd1" in line and line.startswith("[#") for line in drawn)
-    assert all("\n" not in line for line in drawn[:-1])
-    assert drawn[-1].startswith("a: All members are serving.\n")
+    assert any("etcd1" in frame.partition("\n[#")[2] for frame in drawn)
+    assert any("\netcd1   world  not yet  not yet" in frame for frame in drawn)
+    # Each frame erases all lines of the one before it.
+    for frame, following in pairwise(drawn):
+        assert following.count("\x1b[A") == frame.count("\n")
+    assert "\netcd3   world  yes      yes" in drawn[-1]
+    assert "\na: All members are serving.\n" in drawn[-1]
 
 
 def test_wait_with_json_prints_one_result(create, worker):

@@ -19,6 +19,8 @@ def test_following_prints_what_is_shown_afterwards(manage, create, late_worker):
         assert all(line["message"] in output for line in data["log"])
         assert "\nStart etcd1 " in output
         assert "State: succeeded" in output
+        assert "\nMEMBER  HOST   STARTED  JOINED  LEADER  VERSION\netcd1 " in output
+    assert data["membership"][0]["milestones"]["joined"] == "reached"
 
 
 def test_a_failure_sets_the_exit_code_only_when_following(

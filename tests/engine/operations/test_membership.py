@@ -164,7 +164,7 @@ def test_removed_member_has_left_and_does_not_lead(cluster, change):
 def test_replaced_member_leaves_and_joins(cluster, finish):
     expected = reached("stopped", "left", "started", "joined")
     done = finish(
-        actions.replace_member(ACTOR, "a", "etcd2", accept=("member_serves",))
+        actions.replace_member(ACTOR, "a", "etcd2", accept=("member_not_lost",))
     )
     assert milestones(done)["etcd2"] == expected
 
