@@ -23,7 +23,7 @@ def test_operation_page_shows_each_members_progress(root, ask):
         started_at=operation.created_at,
         observed={"problems": {"etcd1": problem}},
     )
-    html = root.get(change_url(operation)).content.decode()
+    html = root.get(change_url(operation)).html
     assert "<td>etcd1</td><td>local</td><td>waiting</td>" in html
     assert "&lt;b&gt;stuck&lt;/b&gt;</td>" in html
 
