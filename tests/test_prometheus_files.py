@@ -230,7 +230,11 @@ CASES = [
         | panel("host_usable", 0, host="h2")
         | panel("host_members", 0, host="h2")
         | panel("host_usable", 1, host="h3")
-        | panel("host_members", 1, host="h3"),
+        | panel("host_members", 1, host="h3")
+        | panel("host_usable", 0, host="h4")
+        | panel("host_members", 1, host="h4")
+        | panel("member_info", 1, cluster="a", member="m", host="h4")
+        | panel("member_stopped", 1, cluster="a", member="m"),
     ),
     Case(
         "EtcdpanelHostDiskNearlyFull",

@@ -23,7 +23,7 @@ groups:
         expr: |
           avg by (cluster) (up{job=~"etcdpanel-members.*"}) <= 0.5
           unless on (cluster) etcdpanel_cluster_has_quorum == 1
-          unless on (cluster) etcdpanel_cluster_state{state=~"creating|deleting"} == 1
+          unless on (cluster) etcdpanel_cluster_state{state=~"creating|deleting|stopped"} == 1
         for: 3m
         labels:
           severity: critical

@@ -8,13 +8,14 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.core.errors import SpecError
+from clusters.core.tls.files import SERVER_FILE
 from clusters.engine import sweep
 from clusters.engine.backups import scheduler
 from clusters.engine.health import full_check
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps.stop import StopMember
 from clusters.management.list_tables import has_problem
-from clusters.models import Cluster, Member, Operation, Snapshot
+from clusters.models import Cluster, Member, MemberCertificate, Operation, Snapshot
 from clusters.queries import ChangeRequest
 from clusters.queries.prometheus.targets import TargetFilter, member_targets
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
@@ -183,6 +184,27 @@ def test_a_stopped_cluster_that_lost_most_data_is_recovered(stopped, world, fini
 def test_other_changes_advise_a_start(stopped, wanted):
     with pytest.raises(SpecError, match="etcdpanel cluster start a"):
         actions.change_members(ACTOR, "a", wanted)
+
+
+def test_expired_cas_can_be_replaced_before_a_start(form, change):
+    form(tls=True)
+    change("stop_cluster", **CONSENT)
+    codes = get_rejection_codes("replace_ca")
+    done = change("replace_ca", accept=codes, confirm="a")
+    assert done.state == "succeeded", done
+    assert observe().verdict.state == "stopped"
+    assert change("start_cluster").state == "succeeded"
+    assert_healthy(3)
+
+
+def test_a_start_issues_the_certificates_that_have_expired(form, world, change):
+    form(tls=True)
+    change("stop_cluster", **CONSENT)
+    before = world.files("a-etcd1")[SERVER_FILE]
+    MemberCertificate.objects.update(expires_at=timezone.now() - timedelta(days=1))
+    assert change("start_cluster").state == "succeeded"
+    assert world.files("a-etcd1")[SERVER_FILE] != before
+    assert not MemberCertificate.objects.filter(expires_at__lt=timezone.now()).exists()
 
 
 def test_a_replacement_advises_a_start(stopped):
