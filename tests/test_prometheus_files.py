@@ -337,7 +337,9 @@ CASES = [
         | series("up", 0, **member("m1", cluster="firewalled"))
         | panel("cluster_has_quorum", 1, cluster="firewalled")
         | series("up", 0, **member("m1", cluster="new"))
-        | panel("cluster_state", 1, state="creating", cluster="new"),
+        | panel("cluster_state", 1, state="creating", cluster="new")
+        | series("up", 0, **member("m1", cluster="off"))
+        | panel("cluster_state", 1, state="stopped", cluster="off"),
     ),
     Case(
         "EtcdNoLeader",

@@ -1,10 +1,14 @@
-"""Which clusters are stopped, and whether a snapshot has all their data."""
+"""Which clusters are stopped, whether their data is saved, and if they can start."""
 
 from collections.abc import Iterable
 from uuid import UUID
 
+from django.db.models.functions import Now
+
 from clusters.core.health.status import ClusterState
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.spec import ClusterSpec
+from clusters.models.certificate import CertificateAuthority
 from clusters.models.cluster import Cluster
 from clusters.models.snapshot import Snapshot
 
@@ -13,6 +17,14 @@ def is_stopped(cluster: Cluster) -> bool:
     """Return whether the last health check found the cluster stopped on request."""
     observation = getattr(cluster, "observation", None)
     return observation is not None and observation.status == ClusterState.STOPPED
+
+
+def has_expired_ca(spec: ClusterSpec) -> bool:
+    """Return whether no valid certificate can be issued to the members."""
+    rows = CertificateAuthority.objects.filter(
+        cluster__name=spec.name, generation=spec.tls.issuer, expires_at__lt=Now()
+    )
+    return spec.tls.has_certificates and rows.exists()
 
 
 def find_saved_clusters(clusters: Iterable[Cluster]) -> set[UUID]:

@@ -244,7 +244,9 @@ def start_change(
         actor, OperationKind(found.kind), cluster, request, running, details=details
     )
     _save_new_members(cluster, found.newcomers)
-    if found.kind in {OperationKind.START, OperationKind.START_CLUSTER}:
+    if found.kind in {OperationKind.START, OperationKind.START_CLUSTER} or (
+        found.kind == OperationKind.REPLACE_CA and cluster.to_spec().is_stopped
+    ):
         _resume_repair(cluster, found.member)
     operation.request = {
         **request,

@@ -182,6 +182,7 @@ class ClusterSituation:
     space_fixes: int = 0  # whose safety snapshots are still kept
     rejection: Text = NOTHING  # why a worker has just rejected a fix of the space
     is_outdated: bool = False
+    has_expired_ca: bool = False  # only known for a stopped cluster
     operation: str = ""
     found_id: str = ""
     snapshot_before_reset: str = ""  # its short ID

@@ -157,6 +157,10 @@ def _candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
 
 
 def _for_stopped_cluster(situation: ClusterSituation) -> Iterator[RecommendedAction]:
+    if situation.has_expired_ca:
+        yield RecommendedAction(
+            offer=ActionKind.REPLACE_CA, words=say("Replace the CAs")
+        )
     if situation.spec.is_stopped:
         yield RecommendedAction(offer=ActionKind.START, words=say("Start the cluster"))
 

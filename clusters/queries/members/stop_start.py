@@ -16,6 +16,7 @@ from clusters.core.members.validation import (
 )
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
+from clusters.models.stopped import has_expired_ca
 from clusters.queries.members.change_requests import ChangeContext
 
 ChangePlan = tuple[tuple[MemberSpec, ...], Mapping[str, Any]]
@@ -50,6 +51,15 @@ def validate_cluster_start(context: ChangeContext) -> Iterator[Problem]:
     if all(m.name in observed.running and not m.is_stopped for m in spec.peers):
         text = say("{name} is already running.", name=spec.name)
         yield field_problem("members", "member_running", text)
+        return
+    if spec.is_stopped and has_expired_ca(spec):
+        text = say(
+            "The CA of {name} has expired, so its members would refuse each other. "
+            "Replace the CAs, which starts the cluster ({command}).",
+            name=spec.name,
+            command=f"etcdpanel certificate rotate-ca {spec.name} --at-once",
+        )
+        yield field_problem("members", "ca_expired", text)
         return
     obstacles = _find_obstacles(context)
     voters = {member.name for member in spec.voters if member.counts}

@@ -171,12 +171,16 @@ def _rolling_problems(context: ChangeContext) -> Iterator[Problem]:
 
 
 def _restartable_members(context: ChangeContext) -> tuple[str, ...]:
-    """Return the members that can start; the others get the new CAs when they do."""
+    """Return the members that can start; the others get the new CAs when they do.
+
+    A stopped cluster is started, which its expired CAs would otherwise prevent.
+    """
     return tuple(
         member.name
         for member in context.spec.members
         if context.candidates[member.host].is_usable
-        and not (member.is_stopped or member.waits_to_join)
+        and (context.spec.is_stopped or not member.is_stopped)
+        and not member.waits_to_join
         and member.name not in context.observed.lost
     )
 

@@ -41,6 +41,7 @@ from clusters.models import Cluster, Host, Member, Operation, Snapshot
 from clusters.models.history import load_history
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationState
 from clusters.models.panel_state import get_panel_state
+from clusters.models.stopped import has_expired_ca
 from clusters.queries.advice.isolation import isolated
 from clusters.queries.advice.space import judge_spaces, load_space_facts
 from clusters.queries.advice.views import FindingView
@@ -284,8 +285,10 @@ def _situation(
         and not history[name, OperationKind.CREATE, True]
     )
     hosts = ClusterHosts.from_members(cluster.members.all())
+    spec = cluster.to_spec(cluster.members.all())
     return ClusterSituation(
-        spec=cluster.to_spec(cluster.members.all()),
+        spec=spec,
+        has_expired_ca=spec.is_stopped and has_expired_ca(spec),
         state=summary.state,
         code=summary.code if is_primary else "",
         commands=summary.commands,

@@ -15,7 +15,14 @@ from clusters.engine.health import full_check
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps.stop import StopMember
 from clusters.management.list_tables import has_problem
-from clusters.models import Cluster, Member, MemberCertificate, Operation, Snapshot
+from clusters.models import (
+    CertificateAuthority,
+    Cluster,
+    Member,
+    MemberCertificate,
+    Operation,
+    Snapshot,
+)
 from clusters.queries import ChangeRequest
 from clusters.queries.prometheus.targets import TargetFilter, member_targets
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
@@ -186,14 +193,14 @@ def test_other_changes_advise_a_start(stopped, wanted):
         actions.change_members(ACTOR, "a", wanted)
 
 
-def test_expired_cas_can_be_replaced_before_a_start(form, change):
+def test_replacing_expired_cas_starts_the_cluster(form, change):
     form(tls=True)
     change("stop_cluster", **CONSENT)
-    codes = get_rejection_codes("replace_ca")
-    done = change("replace_ca", accept=codes, confirm="a")
-    assert done.state == "succeeded", done
-    assert observe().verdict.state == "stopped"
-    assert change("start_cluster").state == "succeeded"
+    CertificateAuthority.objects.update(expires_at=timezone.now() - timedelta(days=1))
+    assert list_warnings() == ["ca_expired"]
+    assert get_rejection_codes("start_cluster") == ["ca_expired"]
+    accept = observe().next_act.request.body["accept"]
+    assert change("replace_ca", accept=accept, confirm="a").state == "succeeded"
     assert_healthy(3)
 
 
