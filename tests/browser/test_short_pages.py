@@ -75,12 +75,12 @@ def remove_members(name, *members):
             process.kill()
 
 
-def test_a_copy_offers_a_snapshot_and_an_unused_prefix_is_refused(shop):
+def test_a_copy_offers_a_clone_and_an_unused_prefix_is_refused(shop):
     tab, name, etcd, _ = shop
     etcd.put("/app/1", "")
-    page = tab.open(f"/clusters/{name}/restore/?goal=copy")
-    page.get_by_role("button", name="Take a snapshot").click()
-    expect(page.locator("#snapshots")).to_contain_text("manual")
+    page = tab.open(f"/clusters/{name}/restore/?goal=copy&when=newest")
+    page.get_by_role("link", name="Clone…").click()
+    expect(page.get_by_role("heading", level=1)).to_have_text(f"Clone {name}")
     page = tab.open(f"/clusters/{name}/restore/?goal=keys&prefix=app/")
     expect(page.get_by_role("button", name="Restore the keys")).to_be_disabled()
 

@@ -103,6 +103,14 @@ RUNS = {
         checks_choices=False,
         sequence="snapshot bind:one+kill-worker@50 restore:1 bind:one+cancel@50",
     ),
+    "clones": Run(
+        host="processes",
+        tls=True,
+        checks_choices=False,
+        sequence="clone-current fill clone-current fix-space:raise stop:2 "
+        "clone-current+kill-worker@10 heal clone-current+cancel@30 stop-cluster "
+        "clone-current start-cluster clone:1",
+    ),
     "stop and start": Run(
         host="processes",
         tls=True,

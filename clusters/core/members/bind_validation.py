@@ -91,8 +91,8 @@ def _zone_problems(spec: ClusterSpec, target: ClusterSpec) -> Iterator[Problem]:
         if spec.is_published != target.is_published:
             text = say(
                 "The members of {name} reach each other by DNS records that would "
-                "become wrong. Restore a snapshot as a new cluster with this bind "
-                "address instead.",
+                "become wrong. Clone the cluster with this bind address instead "
+                "(etcdpanel cluster clone {name} NAME --bind-address IP).",
                 name=spec.name,
             )
             yield field_problem(FIELD, "places_in_dns", text)

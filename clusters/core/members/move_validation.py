@@ -55,8 +55,9 @@ def _subject_problems(request: MoveRequest) -> Iterator[Problem]:
     ]
     if proxies:
         text = say(
-            "Proxies cannot be moved: {names}. Restore a snapshot as a new cluster on "
-            "the other hosts instead.",
+            "Proxies cannot be moved: {names}. Clone the cluster onto the other hosts "
+            "instead (etcdpanel cluster clone {name} NAME --host HOST).",
+            name=request.spec.name,
             names=", ".join(proxies),
         )
         yield field_problem("member", "member_is_proxy", text)
@@ -158,15 +159,16 @@ def _result_problems(request: MoveRequest, move: Move) -> Iterator[Problem]:
     elif move.publishes and spec.bootstrap == BootstrapMode.DNS_SRV:
         text = say(
             "The members of {name} reach each other by DNS records that are valid on "
-            "one machine only. Restore a snapshot as a new cluster on the other hosts "
-            "instead.",
+            "one machine only. Clone the cluster onto the other hosts instead "
+            "(etcdpanel cluster clone {name} NAME --host HOST).",
             name=spec.name,
         )
         yield field_problem("members", "places_in_dns", text)
     elif spec.has_own_dns and move.result(spec).hosts[0] != spec.hosts[0]:
         text = say(
             "The name server of {name} runs on {host} with {member}, and cannot be "
-            "moved. Restore a snapshot as a new cluster on the other hosts instead.",
+            "moved. Clone the cluster onto the other hosts instead "
+            "(etcdpanel cluster clone {name} NAME --host HOST).",
             name=spec.name,
             host=spec.hosts[0],
             member=spec.members[0].name,
@@ -175,7 +177,8 @@ def _result_problems(request: MoveRequest, move: Move) -> Iterator[Problem]:
     elif move.publishes and spec.proxies:
         text = say(
             "The proxies of {name} know the members by addresses that would change. "
-            "Restore a snapshot as a new cluster on the other hosts instead.",
+            "Clone the cluster onto the other hosts instead "
+            "(etcdpanel cluster clone {name} NAME --host HOST).",
             name=spec.name,
         )
         yield field_problem("members", "has_proxies", text)

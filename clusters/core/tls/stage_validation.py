@@ -77,8 +77,10 @@ def _enabling_problems(spec: ClusterSpec) -> Iterator[Problem]:
         yield _problem("tls_needs_newer_etcd", text)
     if spec.proxies:
         text = say(
-            "The v2 proxies {names} cannot switch to TLS while they serve. Restore a "
-            "snapshot as a new cluster without proxies, and enable TLS there.",
+            "The v2 proxies {names} cannot switch to TLS while they serve. Clone the "
+            "cluster with TLS instead; a clone has no proxies (etcdpanel cluster clone "
+            "{name} NAME --tls).",
+            name=spec.name,
             names=", ".join(member.name for member in spec.proxies),
         )
         yield _problem("proxies_without_tls", text)

@@ -10,8 +10,11 @@ from clusters.core.backups.manifest import Manifest, build_create_body
 from clusters.core.backups.restore_settings import RestoreSettings, raised_quota
 from clusters.core.clients.advertising import find_open_address
 from clusters.core.errors import Problem, advisory_problem
+from clusters.core.etcd.releases import get_advisories, known_version
 from clusters.core.external.snapshots import describe_source
 from clusters.core.network.urls import is_loopback
+from clusters.core.provisioning.builder import available_releases
+from clusters.core.provisioning.versions import resolve_version
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest
@@ -106,6 +109,8 @@ def build_clone_request(
     A clone replaces nothing, so it keeps the revisions of its source.
     """
     request = build_restore_request(row, name, hosts, accept, settings)
+    if not settings.version:
+        request = replace(request, version=_choose_version(source, request))
     if not settings.bind_address.strip():
         request = replace(request, bind_address=_choose_bind_address(row, request))
     clone = {
@@ -118,6 +123,20 @@ def build_clone_request(
     final = find_final_snapshot(source)
     stored = final.key if final else ""
     return replace(request, snapshot=stored, raise_revision=False, clone=clone)
+
+
+def _choose_version(source: Cluster, request: ClusterRequest) -> str:
+    """On another kind of host, prefer a newer patch to a dangerous or missing one."""
+    candidates = host_candidates()
+    hosts = [candidates[name] for name in request.hosts if name in candidates]
+    version = known_version(request.version)
+    if not version or request.image or {h.kind for h in hosts} <= {source.host_kind}:
+        return request.version
+    is_there = all(version in available_releases(host) for host in hosts)
+    if is_there and not any(one.must_accept for one in get_advisories(version)):
+        return request.version
+    minor = ".".join(map(str, version.major_minor))
+    return resolve_version(minor, hosts, running=request.version)
 
 
 def _choose_bind_address(row: Snapshot, request: ClusterRequest) -> str:

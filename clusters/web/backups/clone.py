@@ -50,7 +50,7 @@ def clone_context(
     source = find_cluster(name)
     row = predict_snapshot(source)
     notes = clone_notes(source, row, UNCHANGED)
-    new = restore_as_new.form_context(request, row, name, failure, notes=notes)
+    new = restore_as_new.form_context(request, row, name, failure, clone_notes=notes)
     context: dict[str, Any] = {
         "new": new | {"clone_url": reverse("cluster_clone", args=[name])}
     }

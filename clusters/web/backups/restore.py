@@ -233,6 +233,7 @@ def chooser_context(
         "history": shown.id if shown and is_reused else params.get("history", ""),
         "snapshots": snapshots,
         "has_cluster": bool(cluster),
+        "is_managed": bool(cluster and cluster.is_managed),
     }
 
 

@@ -123,7 +123,7 @@ def form_context(
     source: str,
     error: SpecError | ConflictError | None,
     known: Iterable[Problem] = (),
-    notes: Iterable[Problem] | None = None,
+    clone_notes: Iterable[Problem] | None = None,
 ) -> dict[str, Any]:
     """Return the form with the snapshot's defaults, or as submitted with errors.
 
@@ -134,7 +134,8 @@ def form_context(
     options = {**default.options, **({QUOTA: quota} if quota else {})}
     values: dict[str, Any] = {
         "name": _new_name(row, source),
-        "version": default.version,
+        # A clone chooses it for its hosts.
+        "version": default.version if clone_notes is None else "",
         "size": default.size,
         **{PREFIX + name: text for name, text in option_texts(options).items()},
     }
@@ -155,13 +156,14 @@ def form_context(
     warnings = {problem.code: False for problem in known}
     warnings |= {problem.code: False for problem in problems if problem.can_accept}
     warnings |= dict.fromkeys(data.getlist("accept"), True)
-    notes = successor_notes(row, source) if notes is None else notes
+    notes = successor_notes(row, source) if clone_notes is None else clone_notes
     return {
         "form": form,
         "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
         "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
         "hosts": _host_choices(who, environment.offers),
         "who": who,
+        "version": default.version,
         "reachability": found.plan.reachability if found.plan else "",
         "tls": _tls_choices(data, row),
         "has_users": row.manifest["authentication"],

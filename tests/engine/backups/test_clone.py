@@ -10,10 +10,11 @@ from clusters import actions, queries
 from clusters.actions.backups.clone import preview_clone
 from clusters.core.backups.restore_settings import UNCHANGED, RestoreSettings
 from clusters.core.errors import ConflictError, PanelError
+from clusters.core.etcd.releases import MINOR_RELEASES
 from clusters.engine import failpoints, sweep
 from clusters.engine.operations import dispatch
 from clusters.engine.steps import clone_source
-from clusters.models import AuditEntry, Cluster, Operation, Snapshot
+from clusters.models import AuditEntry, Cluster, Host, Operation, Snapshot
 from clusters.queries import ChangeRequest
 from clusters.queries.advisory import collect_advisory
 from clusters.queries.texts import showing_details
@@ -103,6 +104,13 @@ def test_the_clone_of_a_full_source_gets_a_higher_quota(source, world):
     with collect_advisory() as notes:
         assert clone().cluster.options[QUOTA] == 32 * MIB
     assert [note.code for note in notes] == ["quota_raised"]
+
+
+def test_another_kind_of_host_gets_a_safe_release_and_no_container_limits(source):
+    Cluster.objects.update(version="3.5.1", memory="512m")
+    Host.objects.create(name="here", kind="process")
+    copy = clone(hosts=["here"]).cluster
+    assert (copy.version, copy.memory) == (str(MINOR_RELEASES[3, 5].newest), "")
 
 
 def test_only_an_operation_that_changes_the_source_refuses_a_clone(source, finish):

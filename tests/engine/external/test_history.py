@@ -93,7 +93,9 @@ def test_after_an_external_cluster_restarts_empty_the_user_chooses_the_history(
             "several_histories",
             True,
         )
-    page = admin_client.get("/clusters/prod/restore/?goal=copy").content.decode()
+    page = admin_client.get(
+        "/clusters/prod/restore/?goal=copy&when=newest"
+    ).content.decode()
     assert len(re.findall("Use this history", page)) == 2
     (warning,) = newer_data_warnings(old)
     assert f"restore {str(old.pk)[:8]} --at latest" in str(warning.text)

@@ -24,6 +24,7 @@ from tests.engine.failpoint_runs import (
     run_in_child,
     wait_for_status,
 )
+from tests.engine.machines import create_on_machines
 from tests.engine.move_helpers import (
     add_targets,
     get_layout,
@@ -326,3 +327,18 @@ def test_a_cluster_with_its_own_zone_is_not_spread(form, world):
 def test_zones_decide_before_load(machines):
     Host.objects.filter(name__in=["world", "m1"]).update(zone="east")
     assert {move.host for move in preview().moves} == {"m2", "m3"}
+
+
+def test_a_member_keeps_its_ports_if_they_are_free_on_the_new_host(form, world, finish):
+    form(client_ports=(14101, 14103, 14105), peer_ports=(14201, 14203, 14205))
+    add_targets(world, 2)
+    other = create_on_machines("b", ("m2",), size=1, client_ports=(14105,))
+    assert finish(other).state == "succeeded"
+    sweep.check_clusters()
+    for member, host in (("etcd2", "m1"), ("etcd3", "m2")):
+        assert finish(request_move(member, hosts=(host,))).state == "succeeded"
+    members = Cluster.objects.get(name="a").to_spec().members
+    ports = {m.host: (m.client_port, m.peer_port) for m in members}
+    assert ports["m1"] == (14103, 14203)
+    assert 14105 not in ports["m2"]
+    assert_ports_allocated_once()

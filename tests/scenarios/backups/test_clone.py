@@ -51,7 +51,7 @@ def test_processes_under_load_are_cloned_into_containers(embedded, name, copy):
 def test_passwords_work_in_the_clone_and_certificates_do_not(embedded, name, copy):
     wanted = {**ONE, **ports(1), "version": version("3.6"), "memory": "512m"}
     embedded.succeeded(embedded.create(name, "docker", tls=True, **wanted))
-    old, user = issue(embedded, name, "root"), "--user=root:secret"
+    old, user = issue(embedded, name), "--user=root:secret"
     for command in ("put k v", "user add root:secret", "user grant-role root root"):
         done = etcdctl("3.6", endpoints(embedded, name), old, *command.split())
         assert not done.returncode, done.stderr
@@ -61,7 +61,7 @@ def test_passwords_work_in_the_clone_and_certificates_do_not(embedded, name, cop
 
     assert "passwords work in the clone" in done["advice"]
     assert "new certificates" in done["advice"]
-    new = issue(embedded, copy, "nobody")
+    new = issue(embedded, copy)
     assert read(embedded, copy, new, user) == "v"
     assert not read(embedded, copy, new)
     assert not read(embedded, copy, old, user)
@@ -86,7 +86,14 @@ def test_a_stopped_cluster_is_cloned_by_the_command(embedded, name, copy, flags)
     wanted = {**ONE, **ports(1), "version": version("3.6")}
     embedded.succeeded(embedded.create(name, "docker", **wanted))
     etcdctl("3.6", endpoints(embedded, name), None, "put", "k", "v").check_returncode()
-    embedded.manage("stop_cluster", name, "--accept=breaks_quorum", "--wait", *flags)
+    embedded.manage(
+        "stop_cluster",
+        name,
+        "--accept=breaks_quorum",
+        f"--confirm={name}",
+        "--wait",
+        *flags,
+    )
     free = ports(1)
     chosen = (
         f"--client-port={free['client_ports'][0]}",
