@@ -28,7 +28,7 @@ def find_restore_result(progress: OperationProgress) -> RestoreResult | None:
     if progress.kind != OperationKind.RESTORE or not progress.is_over:
         return None
     commit = StepRecord.objects.filter(
-        operation=progress.id, kind=StepKind.COMMIT_DATA, state=StepState.SUCCEEDED
+        operation__pk=progress.id, kind=StepKind.COMMIT_DATA, state=StepState.SUCCEEDED
     ).first()
     if commit is None or commit.operation.is_cut_over:  # the migration has its own page
         return None

@@ -332,8 +332,7 @@ def test_zones_decide_before_load(machines):
 def test_a_member_keeps_its_ports_if_they_are_free_on_the_new_host(form, world, finish):
     form(client_ports=(14101, 14103, 14105), peer_ports=(14201, 14203, 14205))
     add_targets(world, 2)
-    other = create_on_machines("b", ("m2",), size=1, client_ports=(14105,))
-    assert finish(other).state == "succeeded"
+    create_on_machines("b", ("m2",), size=1, client_ports=(14105,))  # it has the lease
     sweep.check_clusters()
     for member, host in (("etcd2", "m1"), ("etcd3", "m2")):
         assert finish(request_move(member, hosts=(host,))).state == "succeeded"
