@@ -89,6 +89,7 @@ def test_backups_tab_says_that_no_host_can_verify(admin_client, row):
 
 def test_large_snapshot_gets_a_quota_that_it_fits(row):
     Snapshot.objects.update(size=5 * 1024**3)
+    row.refresh_from_db()
     assert default_request(row).options == {QUOTA: 8 * 1024**3}
 
 
