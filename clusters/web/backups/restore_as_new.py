@@ -162,6 +162,7 @@ def form_context(
         "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
         "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
         "hosts": _host_choices(who, environment.offers),
+        "lacks_only_name": {p.field for p in problems} == {"name"},
         "who": who,
         "version": default.version,
         "reachability": found.plan.reachability if found.plan else "",
