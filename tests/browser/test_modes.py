@@ -60,7 +60,7 @@ def test_token_or_url_field_depends_on_the_mode(page):
 def test_modes_can_be_chosen_with_the_keyboard_alone(page):
     page.locator("#mode-static").focus()
     page.keyboard.press("ArrowDown")
-    expect(page.locator("#mode-discovery_v2")).to_be_checked()
+    expect(page.locator("#mode-discovery_v3")).to_be_checked()
     expect(page.locator("#notes-discovery\\.store")).to_contain_text(
         "There is no discovery store"
     )

@@ -10,6 +10,7 @@ from clusters import queries
 from clusters.core.health.alarms import find_alarm_issues
 from clusters.core.health.brief import build_health_brief
 from clusters.core.health.status import MemberStatus
+from clusters.core.health.stopped import summarize_stopped
 from clusters.core.health.summary import summarize_health
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Observation
@@ -91,6 +92,9 @@ def mixed_clusters(docker, web):
     create("payments", (STARTED, STARTED, MemberStatus.LOST))
     store_alert("operation_failed", create("alerting").name)
     builders.operation_row(create("resizing").name, "resize")
+    stopped = summarize_stopped("ann", "2030-01-31 18:00")
+    facts = stopped.as_json() | {"serving": 0}
+    Observation.keep(stopped.state, facts, cluster=create("resting"))
     check_with("k8s", answers_of(MEMBERS[:1]))
     for member in create("spread").members.all():
         host = builders.host_row(f"{member.name}-in-a-rack-with-a-very-long-name")
@@ -132,7 +136,7 @@ def test_each_cluster_has_one_line_below_one_row_of_buttons(
 def test_on_a_phone_only_a_problem_adds_a_line(tab_with, mixed_clusters, locale):
     page = tab_with(viewport=PHONE, locale=locale).open("/")
     assert is_one_line(page.locator("#counts").locator("h1, .actions .button"))
-    for name in ("billing", LONGEST, "legacy", "spread"):
+    for name in ("billing", LONGEST, "resting", "spread"):
         assert page.locator(f"tr[data-key={name}]").bounding_box()["height"] < 50
     page.click("#list-menu summary")
     menu = page.locator("#list-menu .menu-items").bounding_box()
@@ -145,16 +149,16 @@ def test_the_switcher_marks_what_enter_opens_and_keeps_the_tab(tab, mixed_cluste
     page.keyboard.press("Control+k")
     page.keyboard.type("ing")
     links = page.locator("#switcher a")
-    expect(links).to_have_count(3)
+    expect(links).to_have_count(4)
     unmarked = "rgba(0, 0, 0, 0)"
     expect(links.first).not_to_have_css("background-color", unmarked)
     expect(links.nth(1)).to_have_css("background-color", unmarked)
     page.keyboard.press("ArrowDown")
     expect(links.first).to_have_css("background-color", unmarked)
     expect(links.nth(1)).not_to_have_css("background-color", unmarked)
-    page.keyboard.press("ArrowDown")
+    name = page.locator("#switcher li").nth(1).get_attribute("data-key")
     page.keyboard.press("Enter")
-    page.wait_for_url("**/clusters/resizing/backups/")
+    page.wait_for_url(f"**/clusters/{name}/backups/")
 
 
 def bottom(locator):

@@ -298,3 +298,18 @@ def test_the_switcher_keeps_a_tab_that_exists(visitor, docker, tab, managed, ext
     links = visitor.get(f"/?part=switcher&tab={tab}").root.all("a")
     urls = {link["href"] for link in links}
     assert urls == {f"/clusters/a/{managed}", f"/clusters/b/{external}"}
+
+
+def test_a_stopped_cluster_offers_a_start_and_its_last_backup_stays_good(
+    visitor, docker
+):
+    cluster = builders.cluster_row("a", is_protected=True)
+    stopped = summarize_stopped("ann", "2030-01-31 18:00")
+    Observation.keep(stopped.state, stopped.as_json(), cluster=cluster)
+    cluster.final_snapshot = builders.snapshot_row(hours=24 * 30).key
+    assert "no newer snapshot" in row(visitor.get("/"), "a").text
+    cluster.save()
+    line = row(visitor.get("/"), "a")
+    assert "no newer snapshot" not in line.text
+    assert line.one("a", href="/clusters/a/start/")
+    assert line.one("span", title="protected")

@@ -282,6 +282,7 @@ def _row(
     else:
         cause, act = summary.what, summary.do
     fresh = fresh_facts(cluster)
+    is_saved = summary.state == ClusterState.STOPPED and cluster.final_snapshot
     return OverviewRow(
         **row,
         cause=cause,
@@ -289,7 +290,7 @@ def _row(
         db_size=facts.get("db_size"),
         since=_since(cluster, running, summary.state),
         backed_up_at=backed_up_at,
-        is_backup_old=backed_up_at is not None and is_old(backed_up_at),
+        is_backup_old=bool(backed_up_at and is_old(backed_up_at) and not is_saved),
         space=SpaceUsage(**space) if (space := fresh.get("space")) else None,
         is_quota_known=facts.get("is_quota_known", True),
         writes_per_second=write_rate(read_trend(fresh)),
