@@ -144,6 +144,13 @@ def test_on_a_phone_only_a_problem_adds_a_line(tab_with, mixed_clusters, locale)
     assert page.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
 
 
+@pytest.mark.parametrize("screen", [{"width": 1280, "height": 720}, PHONE], ids=str)
+def test_a_clusters_actions_fit_the_screen(tab_with, mixed_clusters, screen):
+    page = tab_with(viewport=screen).open("/clusters/billing/")
+    page.click("#actions-menu summary")
+    expect(page.locator("#actions-menu .menu-items")).to_be_in_viewport(ratio=1)
+
+
 def test_the_switcher_marks_what_enter_opens_and_keeps_the_tab(tab, mixed_clusters):
     page = tab.open("/clusters/billing/backups/")
     page.keyboard.press("Control+k")

@@ -5,6 +5,7 @@ from django.utils import timezone
 
 from clusters.core.health.brief import build_health_brief
 from clusters.core.health.status import MemberStatus
+from clusters.core.health.stopped import summarize_stopped
 from clusters.core.health.summary import summarize_health
 from clusters.core.text import say
 from clusters.models import Observation
