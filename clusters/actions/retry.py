@@ -35,6 +35,7 @@ from clusters.core.backups.key_import import file_gone_error
 from clusters.core.errors import ConflictError
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind
+from clusters.core.provisioning.dependents import DISCONNECT, advise_disconnect
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import BY_REGISTRY
 from clusters.core.text import say
@@ -94,6 +95,15 @@ def retry_operation(
     )
 
 
+def _require_no_export(old: Operation) -> None:
+    if old.remedy == DISCONNECT:
+        raise ConflictError(
+            say("This delete is not retried: something else has run on the data."),
+            code=old.code,
+            advice=advise_disconnect(old.cluster_name),
+        )
+
+
 def _require_skippable_snapshot(old: Operation) -> None:
     if not stopped_at_snapshot(old):
         raise ConflictError(
@@ -130,6 +140,7 @@ def _resubmit(
             confirm=_get_confirmation(old),
         )
     if old.rules.removes:
+        _require_no_export(old)
         wanted = snapshot and bool(old.request.get("copies_first"))
         return delete_cluster(
             actor,
@@ -137,6 +148,7 @@ def _resubmit(
             confirm=cluster.name,
             snapshot=wanted,
             skip_unreachable="skip_unreachable" in old.request,
+            accept=old.request.get("accept", ()),
         )
     return _repeat(actor, kind, old, cluster)
 

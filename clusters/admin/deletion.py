@@ -1,6 +1,6 @@
 """Admin confirmation page for deleting clusters by typing each name."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
 from django import forms
@@ -14,6 +14,7 @@ from django.utils.html import format_html
 from django.utils.translation import gettext as _
 
 from clusters import actions
+from clusters.actions.provisioning.dependents import preview_delete_problems_of
 from clusters.admin.action_helpers import (
     apply_to_each,
     format_error,
@@ -23,13 +24,13 @@ from clusters.admin.action_helpers import (
 from clusters.admin.cluster_forms import AcceptField
 from clusters.admin.links import operation_url
 from clusters.core.errors import PanelError, Problem, SpecError
+from clusters.core.text import Text
 from clusters.models import Cluster, Operation
 from clusters.queries import RemovalView, preview_removal
 from clusters.queries.migration.views import uncopied_write_warnings
 from clusters.queries.texts import translate
 
 if TYPE_CHECKING:
-    from django.forms.boundfield import BoundField
     from django.utils.safestring import SafeString
 
 MAX_CLUSTERS_AT_ONCE = 20
@@ -41,6 +42,7 @@ class DeletionForm(forms.Form):
     def __init__(self, clusters: Sequence[Cluster], data: Any = None) -> None:
         super().__init__(data)
         self.clusters = clusters
+        self.refusals: dict[Cluster, list[Text]] = {}
         self.removals = {one: preview_removal(one.name) for one in clusters}
         for cluster in clusters:
             self.fields[f"confirm_{cluster.pk}"] = _name_field(cluster)
@@ -56,12 +58,12 @@ class DeletionForm(forms.Form):
                 required=False,
                 initial=self.removals[cluster].suggests_snapshot,
             )
-            if not cluster.is_managed:
-                self.show_warnings(cluster, uncopied_write_warnings(cluster.name))
 
-    def show_warnings(self, cluster: Cluster, warnings: Iterable[Problem]) -> None:
+    def show_problems(self, cluster: Cluster, problems: Sequence[Problem]) -> None:
         field = cast(AcceptField, self.fields[f"accept_{cluster.pk}"])
-        field.show_warnings({one.code: translate(one.text) for one in warnings})
+        texts = {p.code: translate(p.text) for p in problems if p.can_accept}
+        field.show_warnings(texts)
+        self.refusals[cluster] = [p.text for p in problems if not p.can_accept]
 
     def clean(self) -> dict[str, Any]:
         """Reject the whole form if any name is wrong, as that suggests a mistake."""
@@ -76,11 +78,12 @@ class DeletionForm(forms.Form):
             self.add_error(f"confirm_{self.clusters[0].pk}", message)
         return cleaned
 
-    def lines(self) -> Iterator[tuple[Cluster, RemovalView, dict[str, "BoundField"]]]:
+    def lines(self) -> Iterator[tuple[Cluster, RemovalView, dict[str, Any]]]:
         for cluster in self.clusters:
             names = ("confirm", "generation", "accept", "snapshot")
             fields = {name: self[f"{name}_{cluster.pk}"] for name in names}
-            yield cluster, self.removals[cluster], fields
+            refusals = [translate(text) for text in self.refusals.get(cluster, ())]
+            yield cluster, self.removals[cluster], {**fields, "refusals": refusals}
 
     def chosen(self) -> list[Cluster]:
         return [c for c in self.clusters if self.cleaned_data[f"confirm_{c.pk}"]]
@@ -140,10 +143,7 @@ def _ask_again(
     admin: ModelAdmin, request: HttpRequest, refused: Mapping[Cluster, list[Problem]]
 ) -> TemplateResponse:
     """Show the page with the warnings that only the request itself has found."""
-    form = DeletionForm(list(refused))
-    for cluster, warnings in refused.items():
-        form.show_warnings(cluster, (*uncopied_write_warnings(cluster.name), *warnings))
-    return _render_page(admin, request, form)
+    return _render_page(admin, request, DeletionForm(list(refused)), refused)
 
 
 def _request_deletion(
@@ -172,8 +172,16 @@ def _name_field(cluster: Cluster) -> forms.CharField:
 
 
 def _render_page(
-    admin: ModelAdmin, request: HttpRequest, form: DeletionForm
+    admin: ModelAdmin,
+    request: HttpRequest,
+    form: DeletionForm,
+    refused: Mapping[Cluster, list[Problem]] | None = None,
 ) -> TemplateResponse:
+    found = preview_delete_problems_of(get_actor(request), form.clusters)
+    for cluster in form.clusters:
+        known = () if cluster.is_managed else uncopied_write_warnings(cluster.name)
+        late = (refused or {}).get(cluster, ())
+        form.show_problems(cluster, [*known, *found[cluster], *late])
     only_disconnects = not any(cluster.is_managed for cluster in form.clusters)
     return TemplateResponse(
         request,

@@ -27,7 +27,8 @@ from clusters.admin.readonly import (
 from clusters.core.errors import PanelError
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.text import say
-from clusters.models import Event, Host, Operation, StepRecord
+from clusters.models import Event, Host, Operation, Snapshot, StepRecord
+from clusters.models.step import find_final_snapshot
 from clusters.queries.codes import format_actor
 from clusters.queries.operations.membership import membership_cells, membership_rows
 from clusters.queries.step_titles import format_step
@@ -86,7 +87,10 @@ class OperationAdmin(ReadOnlyAdmin):
     inlines: ClassVar = [StepInline]
     fieldsets = (
         (None, {"fields": ("watch", "kind", "of_cluster", "state", "members", "log")}),
-        (_("Result"), {"fields": ("why", "do", "evidence_lines", "code")}),
+        (
+            _("Result"),
+            {"fields": ("why", "do", "evidence_lines", "code", "final_snapshot")},
+        ),
         (
             _("Requested"),
             {"fields": ("by", "via", "created_at", "asked", "keep")},
@@ -203,6 +207,11 @@ class OperationAdmin(ReadOnlyAdmin):
     def log(self, operation: Operation) -> SafeString:
         message = gettext("%(count)s lines") % {"count": operation.last_event}
         return list_link(Event, message, operation__id__exact=str(operation.pk))
+
+    @admin.display(description=_("final snapshot"))
+    def final_snapshot(self, operation: Operation) -> str:
+        found = find_final_snapshot(operation)
+        return row_link(Snapshot.objects.filter(pk=found).first() if found else None)
 
     @admin.display(description=_("evidence"))
     def evidence_lines(self, operation: Operation) -> str:

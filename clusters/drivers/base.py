@@ -198,6 +198,13 @@ class VolumeDriver(Protocol):
 
     def remove_volume(self, name: str) -> None: ...
 
+    def find_volume_users(self, name: str) -> tuple[ObservedObject, ...]:
+        """Return the instances and whatever else uses a volume, running or not.
+
+        Those that `remove_volume` removes with it are left out.
+        """
+        ...
+
     def free_bytes(self, volume: str) -> int | None:
         """Return the free space on a volume's disk; None if the panel cannot see it."""
         ...
@@ -340,6 +347,10 @@ class NetworkDriver(Protocol):
 
     def names_on_network(self, network: str) -> Mapping[str, str]:
         """Map each name and alias in use on a network to its container."""
+        ...
+
+    def find_attached(self, network: str) -> tuple[ObservedInstance, ...]:
+        """Return a network's running and stopped containers, except the panel's own."""
         ...
 
     def address_of(self, network: str, name: str) -> str:

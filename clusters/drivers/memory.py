@@ -86,6 +86,12 @@ class MemoryDriver:
             ObservedObject(**o) for o in self._call("find_networks", installation)
         )
 
+    def find_volume_users(self, name: str) -> tuple[ObservedObject, ...]:
+        return tuple(map(_parse_instance, self._call("find_volume_users", name)))
+
+    def find_attached(self, network: str) -> tuple[ObservedInstance, ...]:
+        return tuple(map(_parse_instance, self._call("find_attached", network)))
+
     def instance_config(self, instance_id: str) -> InstanceConfig:
         config = self._call("instance_config", instance_id)
         for name in ("flags", "aliases", "name_servers"):

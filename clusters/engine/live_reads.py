@@ -12,10 +12,12 @@ from clusters.core.backups.new_destination import TEST_DESTINATION
 from clusters.core.errors import Unavailable
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.logs.request import READ_LOG
+from clusters.core.provisioning.dependents import FIND_DEPENDENTS
 from clusters.core.text import say
 from clusters.engine import routing
 from clusters.engine.backups.key_comparison import prepare_comparison
 from clusters.engine.backups.new_destination import prepare_destination_test
+from clusters.engine.hosts.dependents import prepare_dependents_read
 from clusters.engine.keyspace.requests import prepare_key_request
 from clusters.engine.logs.member_log import prepare_log_read
 from clusters.engine.migration.late_writes import (
@@ -39,6 +41,7 @@ KINDS: Mapping[str, Callable[[Mapping[str, Any]], Call]] = {
     KeyRequest.USERS_CHANGED: prepare_user_check,
     COMPARE_KEYS: partial(prepare_comparison, COMPARE_KEYS),
     COMPARE_VALUES: partial(prepare_comparison, COMPARE_VALUES),
+    FIND_DEPENDENTS: prepare_dependents_read,
     TEST_DESTINATION: prepare_destination_test,
 }
 

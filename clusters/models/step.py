@@ -6,6 +6,7 @@ from django.db import models
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.backups.manifest import get_snapshot_id
 from clusters.core.plan import Step, StepKind
 from clusters.core.plan.turns import RolloutProgress, Turn, split_into_turns
 from clusters.core.text import Text
@@ -145,3 +146,12 @@ def reset_turn(operation: Operation, turn: Turn) -> None:
         started_at=None,
         finished_at=None,
     )
+
+
+def find_final_snapshot(operation: Operation) -> str:
+    """Return the ID of the snapshot that a delete or disconnect has taken or reused."""
+    if not operation.rules.removes:
+        return ""
+    steps = operation.steps.filter(kind=StepKind.COPY_FIRST, state=StepState.SUCCEEDED)
+    key = (steps.values_list("result", flat=True).first() or {}).get("key")
+    return str(get_snapshot_id(key)) if key else ""

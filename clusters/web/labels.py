@@ -344,6 +344,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "host_missing": _("the cluster is taken over without these members"),
     "ca_keys_incomplete": _("client certificates of the missing CA stop working"),
     "member_list_unknown": _("the cluster may have more members"),
+    "containers_attached": _("these containers are detached from the network"),
     "host_has_data": _("the retained data is given up"),
     "superseded_may_serve": _("the old members may still accept writes"),
     "image_release_untold": _("the image may contain another version of etcd"),

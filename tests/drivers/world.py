@@ -200,9 +200,13 @@ class World:
         self._send_control("add_volume", name, labels or {})
 
     def add_instance(
-        self, name: str, network: str = "", labels: dict[str, str] | None = None
+        self,
+        name: str,
+        network: str = "",
+        labels: dict[str, str] | None = None,
+        volume: str = "",
     ) -> None:
-        self._send_control("add_instance", name, network, labels or {})
+        self._send_control("add_instance", name, network, labels or {}, volume)
 
     def remove(self, name: str) -> None:
         """Remove an instance, volume or network behind the panel's back."""

@@ -99,6 +99,7 @@ OPTIONS_BY_CHANGE = {
     "fix_space": {"auto_compaction_retention": "5m"},
 }
 REMOVAL_STEPS = {
+    StepKind.CHECK_REMOVAL,
     StepKind.REMOVE_MEMBER,
     StepKind.REMOVE_VOLUME,
     StepKind.REMOVE_OLD_DATA,
@@ -108,6 +109,7 @@ REMOVAL_STEPS = {
     StepKind.FORGET_CLUSTER,
 }
 READ_ONLY_STEPS = {
+    StepKind.CHECK_REMOVAL,
     StepKind.CHECK_HOST,
     StepKind.CHECK_PATHS,
     StepKind.CHECK_DISCOVERY,

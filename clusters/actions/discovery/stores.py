@@ -131,6 +131,8 @@ def delete_store(actor: Actor, name: str, *, confirm: str) -> Operation | None:
     store = _find_store(name)
     require_store_unused(name)
     if store.cluster is not None:
+        # A store's pages have no form for warnings. The log shows the advisory ones.
+        actor = replace(actor, asks_acceptance=False)
         return delete_cluster(actor, name, confirm=confirm)
     with transaction.atomic():
         old = subjects.store({"name": name}).settings

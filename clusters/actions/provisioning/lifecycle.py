@@ -14,6 +14,7 @@ from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.operations.cancellation import request_cancellation
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
+from clusters.actions.provisioning.dependents import preview_delete_problems
 from clusters.actions.provisioning.new_hosts import await_host_releases
 from clusters.actions.provisioning.restored_keys import restore_authorities
 from clusters.actions.provisioning.store_usage import require_store_unused
@@ -34,6 +35,7 @@ from clusters.core.errors import (
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.names import is_dns_label
 from clusters.core.provisioning.builder import build_spec
+from clusters.core.provisioning.dependents import CONTAINERS_ATTACHED
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec, SafetySnapshot
 from clusters.core.text import say
@@ -152,7 +154,8 @@ def delete_cluster(
     With `snapshot`, a final one is taken first; if that fails, nothing is removed. A
     running create is canceled instead, since its rollback removes the same objects. An
     automatic repair is preempted. With `skip_unreachable`, members and data on hosts
-    that cannot be reached are left there. An external cluster is only disconnected.
+    that cannot be reached are left there. Other containers on its network are detached
+    if `containers_attached` is accepted. An external cluster is only disconnected.
     """
     if is_disconnect(actor, name):
         return disconnect_cluster(
@@ -168,7 +171,9 @@ def delete_cluster(
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
     snapshot_option = {"copies_first": SafetySnapshot.TRY.value} if snapshot else {}
     skip_option = {"skip_unreachable": True} if skip_unreachable else {}
-    request = {"name": name, **snapshot_option, **skip_option}
+    request: dict[str, Any] = {"name": name, **snapshot_option, **skip_option}
+    if CONTAINERS_ATTACHED in accept:
+        request["accept"] = [CONTAINERS_ATTACHED]
     return run_idempotent(
         actor,
         OperationKind.DELETE,
@@ -185,6 +190,8 @@ def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Op
         raise concurrent_change_error(cluster.name)
     if cluster.serves:
         require_store_unused(cluster.name)
+    accept = request.get("accept", [])
+    require_accepted(actor, preview_delete_problems(actor, cluster.name), accept)
     running = get_active_operation(cluster.name)
     if running is not None and running.rules.rolls_back:
         if request.get("copies_first"):  # members may already have accepted writes
@@ -196,6 +203,10 @@ def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Op
                     "snapshot."
                 ),
             )
+        if accept:  # for its rollback
+            accepted = {"accept": [*running.request.get("accept", ()), *accept]}
+            rows = Operation.objects.filter(pk=running.pk)
+            rows.update(request=running.request | accepted)
         cancelled = request_cancellation(actor, running, removes=True)
         if cancelled.removes or cancelled.cluster is None:
             return cancelled

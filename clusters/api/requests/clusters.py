@@ -195,6 +195,14 @@ class DeleteQuery(StrictSerializer):
     skip_unreachable = flag_parameter(
         "Do not wait for unreachable hosts. Their members and data are left there."
     )
+    accept = text_parameter(
+        "Codes of warnings to accept, joined by commas. `containers_attached` detaches "
+        "other containers from the cluster's network.",
+        max_length=500,
+    )
+
+    def validate_accept(self, codes: str) -> list[str]:
+        return codes.replace(",", " ").split()
 
 
 class ClusterListQuery(PageQuery):

@@ -92,6 +92,9 @@ class OperationAnswer(OperationRowAnswer):
         "member at a time."
     )
     latest_member = described("The member that can be rolled back; otherwise empty.")
+    final_snapshot = described(
+        "ID of the snapshot that a delete or disconnect took or reused, if any."
+    )
     last_event = described("Number of the newest log line.")
 
 

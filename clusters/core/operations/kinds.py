@@ -275,7 +275,6 @@ OPERATIONS: dict[str, OperationRules] = {
         permission=ClusterPermission.DELETE,
         title=lambda name: say("Delete {name}", name=name),
         watch_label=say("Watch the delete"),
-        success=say("Done."),
         state=ClusterState.DELETING,
         state_message=say("The cluster is being deleted."),
         removes=True,

@@ -21,6 +21,7 @@ class StepKind(StrEnum):
     CHECK_PATHS = "check_paths"
     CHECK_MEMBER = "check_member"
     CHECK_CHANGE = "check_change"
+    CHECK_REMOVAL = "check_removal"
     PULL_IMAGE = "pull_image"
     CREATE_NETWORK = "create_network"
     JOIN_NETWORK = "join_network"

@@ -20,6 +20,7 @@ from clusters.core.plan.discovery import (
 )
 from clusters.core.plan.join import image_steps, promotion_steps
 from clusters.core.plan.order import (
+    in_phases,
     in_sequence,
     with_dependencies,
     with_early_path_check,
@@ -33,6 +34,13 @@ from clusters.core.spec import BY_REGISTRY, ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
 
 _NETWORK_STEPS = frozenset({StepKind.CREATE_NETWORK, StepKind.JOIN_NETWORK})
+_REMOVAL_PHASES = (
+    {StepKind.REMOVE_MEMBER, StepKind.DETACH_STORE, StepKind.LEAVE_NETWORK},
+    {StepKind.REMOVE_DNS},
+    {StepKind.REMOVE_NETWORK},
+    {StepKind.REMOVE_VOLUME, StepKind.REMOVE_OLD_DATA},
+    {StepKind.FORGET_CLUSTER},
+)
 _SKIPPED = say("a rollback had to skip it")
 
 
@@ -83,15 +91,25 @@ def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Plan removing all resources of the cluster, then its definition.
 
     The steps follow the definition, not the observation, so an engine that was
-    unreachable during planning is cleaned up once it is back.
+    unreachable during planning is cleaned up once it is back. The data goes last, and
+    the check is repeated after each phase that takes time.
     """
-    removal = _removal_steps(spec, observed, say("the cluster is being deleted"))
-    snapshot = tuple(safety_snapshot_steps(spec))
-    # Every step waits for the snapshot, also those that remove old data or a network.
-    first = tuple(step.key for step in snapshot)
-    return (
-        *snapshot,
-        *(replace(s, needs=(*first, *s.needs)) for s in with_dependencies(removal)),
+    removal = list(_removal_steps(spec, observed, say("the cluster is being deleted")))
+    snapshot = list(safety_snapshot_steps(spec))
+    causes = (
+        say("everything is checked before the first change"),
+        *(say("the snapshot took time") for _ in snapshot),
+        say("erasing the data cannot be undone"),
+    )
+    first, *again, last = (
+        Step(kind=StepKind.CHECK_REMOVAL, target=spec.name, cause=cause, turn=turn)
+        for turn, cause in enumerate(causes, start=1)
+    )
+    members, dns, networks, data, definition = (
+        [step for step in removal if step.kind in kinds] for kinds in _REMOVAL_PHASES
+    )
+    return in_phases(
+        ([first], snapshot, again, members, dns, [last], networks, data, definition)
     )
 
 

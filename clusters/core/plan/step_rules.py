@@ -82,6 +82,9 @@ STEPS: dict[str, StepRules] = {
     StepKind.CHECK_CHANGE: StepRules(
         say("Check {name} and the hosts"), _CHECKS, is_preparation=True
     ),
+    StepKind.CHECK_REMOVAL: StepRules(
+        say("Check what else uses {name}"), _CHECKS, is_preparation=True
+    ),
     StepKind.CHECK_SPACE: StepRules(
         say("Check {name} and its free disk space"), _CHECKS, is_preparation=True
     ),

@@ -9,6 +9,7 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.access import Trust
 from clusters.core.health.lost_data import REPLACE_ADVICE
 from clusters.core.hosts.container import DATA_DIR
+from clusters.core.observed import ObservedObject
 from clusters.core.text import say
 from clusters.drivers.base import (
     STOP_SECONDS,
@@ -24,7 +25,11 @@ from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.networks import NetworkMixin
 from clusters.drivers.docker.path_probe import PathProbeMixin
 from clusters.drivers.docker.pull import ImagePull
-from clusters.drivers.docker.restore import RestoreMixin, remove_temporary_containers
+from clusters.drivers.docker.restore import (
+    RestoreMixin,
+    remove_temporary_containers,
+    temporary_container_names,
+)
 from clusters.drivers.docker.services import ServiceMixin
 from clusters.drivers.ssh import SshConnection
 
@@ -90,6 +95,12 @@ class DockerDriver(NetworkMixin, PathProbeMixin, ServiceMixin, RestoreMixin):
                 if not remove_temporary_containers(client, name):
                     raise
                 client.remove_volume(name)
+
+    def find_volume_users(self, name: str) -> tuple[ObservedObject, ...]:
+        with self._engine.use_client() as client:
+            listed = client.containers(all=True, filters={"volume": name})
+        found = map(parsing.parse_listed_container, listed)
+        return tuple(c for c in found if c.name not in temporary_container_names(name))
 
     def create_instance(self, launch: LaunchSpec) -> None:
         """Create the container after checking that its volume exists.

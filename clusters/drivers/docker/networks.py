@@ -7,8 +7,9 @@ import docker.errors
 import docker.types
 
 from clusters.core.errors import BackendError
+from clusters.core.observed import ObservedInstance
 from clusters.core.text import say
-from clusters.drivers.docker import in_use, panel_container
+from clusters.drivers.docker import in_use, panel_container, parsing
 from clusters.drivers.docker.api_errors import get_error_message, translate_api_error
 from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.inspection import DockerInspector
@@ -58,6 +59,18 @@ class NetworkMixin(DockerInspector):
         for panel in panels:
             _disconnect(client, panel, network_id)
         return len(panels)
+
+    def find_attached(self, network: str) -> tuple[ObservedInstance, ...]:
+        own = self._own_container()
+        with self._engine.use_client() as client:
+            listed = client.containers(all=True, filters={"network": [network]})
+            panels = (
+                panel_container.find_panel_containers(client, own, network)
+                if own
+                else ()
+            )
+        found = map(parsing.parse_listed_container, listed)
+        return tuple(container for container in found if container.id not in panels)
 
     def join_network(self, network: str) -> None:
         own = self._own_container()

@@ -162,14 +162,17 @@ class RestoreMixin(DockerInspector):
 
 def remove_temporary_containers(client: Client, volume: str) -> bool:
     """Remove a volume's temporary containers; return whether there were any."""
-    copy = f"{volume}-rescue"
-    names = (*_offline_container_names(copy), f"{volume}-restore")
+    names = temporary_container_names(volume)
     listed = client.containers(all=True, filters={"volume": volume})
     present = {name.lstrip("/") for container in listed for name in container["Names"]}
     if present.isdisjoint(names):
         return False
-    _remove_all(client, names, copy)
+    _remove_all(client, names, f"{volume}-rescue")
     return True
+
+
+def temporary_container_names(volume: str) -> tuple[str, ...]:
+    return (*_offline_container_names(f"{volume}-rescue"), f"{volume}-restore")
 
 
 def _offline_container_names(copy: str) -> tuple[str, ...]:

@@ -306,11 +306,16 @@ class ProcessDriver:
         """Return one folder per cluster; a cluster runs one operation at a time."""
         return self._root / f"trial-{labels.get(f'{LABEL}.cluster', '')}"
 
+    def find_volume_users(self, name: str) -> tuple[ObservedObject, ...]:
+        with translate_os_errors(self._root):
+            return tuple(
+                ObservedObject(id=n, name=n, labels=metadata.get("labels", {}))
+                for n, metadata in self._instances.iter_metadata()
+                if metadata.get("volume") == name
+            )
+
     def remove_volume(self, name: str) -> None:
-        users = [
-            n for n, c in self._instances.iter_metadata() if c.get("volume") == name
-        ]
-        if users:
+        if users := [user.name for user in self.find_volume_users(name)]:
             raise BackendError(
                 say(
                     "The data of {name} is in use by {user}.", name=name, user=users[0]

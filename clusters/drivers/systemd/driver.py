@@ -128,6 +128,14 @@ class SystemdDriver(PathProbeMixin):
     def remove_volume(self, name: str) -> None:
         volumes.remove(self.shell, name)
 
+    def find_volume_users(self, name: str) -> tuple[ObservedObject, ...]:
+        return tuple(map(self._describe_user, volumes.find_users(self.shell, name)))
+
+    def _describe_user(self, user: str) -> ObservedObject:
+        name = user.removeprefix(layout.UNIT_PREFIX).removesuffix(".service")
+        found = self.find_instance(name) if layout.unit_name(name) == user else None
+        return found or ObservedObject(id=user, name=user)
+
     def free_bytes(self, volume: str) -> int | None:
         return volumes.free_bytes(self.shell, volume)
 

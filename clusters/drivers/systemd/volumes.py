@@ -82,6 +82,31 @@ rm -rf --one-file-system "$gone"
 """,
 )
 
+# Units that name the folder, processes that have etcd's files open, and file systems
+# that are mounted in it. A process counts as its service, if it is that one's main one.
+_FIND_USERS = Script(
+    "find-volume-users",
+    r"""
+folder=$volumes/$volume
+[ -d "$folder" ] || exit 0
+real=$(readlink -f "$folder")
+for file in $units/*.service $units/*.service.d/*.conf /run/systemd/system/*.service \
+    /run/systemd/transient/*.service; do
+    [ ! -f "$file" ] || printf '%s\0' "$file"
+done | xargs -0r grep -slF -e "$folder/" -e "$real/" |
+    sed 's|\.d/[^/]*$||; s|.*/||' | report_lines user
+for pid in $(find /proc/[0-9]*/fd -lname "$real/data/member/*" 2>/dev/null |
+    cut -d/ -f3 | sort -u); do
+    unit=$(sed -n 's|.*/\([^/]*\.service\)$|\1|p' /proc/$pid/cgroup | head -n 1)
+    name=$(cat /proc/$pid/comm) || continue
+    [ -n "$unit" ] && [ "$(systemctl show -p MainPID --value "$unit")" = $pid ] ||
+        case $unit in $prefix*|etcdpanel_tmp-*) ;; *) unit="$name[$pid]";; esac
+    report user "$unit"
+done 2>/dev/null
+cut -d' ' -f2 /proc/mounts | grep -F "$real/" | sed 's/^/mount /' | report_lines user
+""",
+)
+
 _FREE_BYTES = Script(
     "free-space",
     """
@@ -110,6 +135,11 @@ def create(shell: RemoteShell, name: str, labels: Mapping[str, str]) -> None:
 
 def remove(shell: RemoteShell, name: str) -> None:
     shell.run(_REMOVE, {"volume": check_name(name)}, timeout=_REMOVE_SECONDS)
+
+
+def find_users(shell: RemoteShell, name: str) -> list[str]:
+    users = shell.run(_FIND_USERS, {"volume": check_name(name)}).all("user")
+    return sorted({user for user in users if not user.startswith("etcdpanel_tmp-")})
 
 
 def free_bytes(shell: RemoteShell, name: str) -> int | None:

@@ -71,7 +71,6 @@ class StepRunner:
         self.stored_observations: dict[int, StepObservation] = {}
         self.reports: dict[str, MemberReport] = {}
         self.scratch: dict[int, dict[str, str]] = {}
-        self.accepted = frozenset(journal.operation.request.get("accept") or ())
         self.stopping = threading.Event()
         self.until = time.monotonic() + MAX_SLICE_SECONDS
         self._logged_too_late = False
@@ -188,7 +187,7 @@ class StepRunner:
         self.failure = None
         self.stopping.clear()
         operation = self.journal.operation
-        operation.refresh_from_db(fields=["deadline", "ending", "plan"])
+        operation.refresh_from_db(fields=["deadline", "ending", "plan", "request"])
         if operation.ending and "way_back" in (operation.plan or {}):
             self.spec = get_planned_spec(operation)
         self._load()
@@ -272,7 +271,7 @@ class StepRunner:
             images=self._images(),
             attempts=record.attempts,
             reports=self.reports,
-            accepted=self.accepted,
+            accepted=frozenset(self.journal.operation.request.get("accept") or ()),
             scratch=self.scratch.setdefault(record.seq, {}),
             formed=self.journal.operation.rules.has_data,
             waited=self._since_start(record).total_seconds(),

@@ -68,6 +68,10 @@ from clusters.engine.operations.lost_host_advice import (
 )
 from clusters.engine.operations.planning import get_pinned_images
 from clusters.engine.operations.relocation import release_unused_ports
+from clusters.engine.operations.removal_report import (
+    describe_delete,
+    describe_unfinished_delete,
+)
 from clusters.engine.operations.restore_rollback import (
     commit_if_started,
     may_have_served,
@@ -277,6 +281,7 @@ def _build_end_entry(
             or _describe_access(row)
             or describe_stop_or_start(row)
             or _describe_clone(row)
+            or describe_delete(row)
             or row.rules.success
             or _describe_key_restore(row)
             or summarize_repair(row)
@@ -287,8 +292,9 @@ def _build_end_entry(
 
     if state != OperationState.SUCCEEDED:
         code, advice = (changes.get(n, getattr(row, n)) for n in ("code", "advice"))
-        changes["advice"] = advise_after_end(
-            row, code, Text.from_json(advice)
+        changes["advice"] = join_sentences(
+            describe_unfinished_delete(row),
+            advise_after_end(row, code, Text.from_json(advice)),
         ).as_json()
     for_clients = advise_clients(row, state)
     both = join_sentences(Text.from_json(changes.get("advice")), for_clients)

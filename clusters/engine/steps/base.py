@@ -63,6 +63,8 @@ def name_conflict_failure(kind: Text, observed: ObservedObject) -> Failed:
 CONTAINER = say("container")
 NETWORK = say("network")
 VOLUME = say("volume")
+# The result of a step whose object no longer exists; a removal may also be skipped.
+GONE = {"is_gone": True}
 
 
 def evaluate_findings(
@@ -104,7 +106,7 @@ def _is_blocking(finding: Finding, accepted: Collection[str]) -> bool:
 def evaluate_removal(job: Job, observed: ObservedInstance | None) -> Outcome | None:
     """Return the outcome, or None if the cluster's own instance still exists."""
     if observed is None:
-        return Done(message=say("removed"))
+        return Done(message=say("removed"), result=GONE)
     text = say(
         "{name} does not belong to this cluster: not removed", name=observed.name
     )

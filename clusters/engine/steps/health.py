@@ -185,6 +185,12 @@ def build_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
 
 
 def _timeout_advice(job: Job) -> Text:
+    if job.step.kind == StepKind.CHECK_REMOVAL:
+        return say(
+            "Bring the host back, or delete the cluster without it and leave its data "
+            "there (etcdpanel cluster delete {name} --skip-unreachable).",
+            name=job.spec.name,
+        )
     if not job.spec.is_managed or not job.step.host:
         return repair_first(job.spec) if job.formed else TRY_AGAIN
     advice = say("Check that the host is reachable, then retry.")

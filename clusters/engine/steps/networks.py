@@ -1,5 +1,6 @@
 """Steps for the Docker network on which containers reach each other by name."""
 
+import json
 from contextlib import suppress
 
 from clusters.core.errors import BackendError
@@ -7,12 +8,16 @@ from clusters.core.network.paths import covering_subnet
 from clusters.core.network.subnets import free_subnet
 from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Outcome
+from clusters.core.provisioning.dependents import CONTAINERS_ATTACHED
 from clusters.core.text import say
 from clusters.drivers.base import networks_of
+from clusters.engine.hosts.dependents import find_network_users, is_foreign
 from clusters.engine.job import Job
-from clusters.engine.steps.base import NETWORK, StepHandler, name_conflict_failure
+from clusters.engine.steps.base import GONE, NETWORK, StepHandler, name_conflict_failure
+from clusters.engine.steps.removal_check import find_missing_consent
 
-_RELEASED = "released"
+_RELEASED, _OTHERS = "released", "others"
+_IN_USE = say("the network is still in use: not removed")
 
 
 class CreateNetwork(StepHandler):
@@ -55,7 +60,11 @@ def _covers_a_machine(job: Job) -> bool:
 
 
 class RemoveNetwork(StepHandler):
-    """Remove the cluster's own network, in a delete or from a host that it has left."""
+    """Remove the cluster's own network, in a delete or from a host that it has left.
+
+    With consent, a delete first detaches other containers. It keeps a network that the
+    members of another cluster are on.
+    """
 
     def is_cleanup(self, job: Job) -> bool:
         return not job.spec.on(job.step.host)
@@ -65,7 +74,8 @@ class RemoveNetwork(StepHandler):
 
     def evaluate(self, job: Job, observed: ObservedObject | None) -> Outcome | None:
         if observed is None:
-            return Done(message=say("the network is removed"))
+            others = json.loads(job.scratch.get(_OTHERS, "{}"))
+            return Done(message=say("the network is removed"), result=GONE | others)
         if not job.owns(observed):
             return Done(
                 message=say(
@@ -74,15 +84,37 @@ class RemoveNetwork(StepHandler):
                 )
             )
         if _RELEASED in job.scratch:
-            return Done(message=say("the network is still in use: not removed"))
-        return None
+            return Done(message=_IN_USE)
+        return None if self.is_cleanup(job) else _evaluate_other_containers(job)
 
     def apply(self, job: Job, observed: ObservedObject | None) -> None:
         if self.is_cleanup(job):
             release_network(job)
             job.scratch[_RELEASED] = job.step.host
         elif observed is not None and job.owns(observed):
+            _detach_containers(job)
             job.networks.remove_network(observed.id)
+
+
+def _evaluate_other_containers(job: Job) -> Outcome | None:
+    others = list(find_network_users(job.spec, job.backends, job.step.host))
+    if clusters := sorted({one.member_of for one in others} - {""}):
+        return Done(message=_IN_USE, result={"kept_for": clusters})
+    return find_missing_consent(job, others)
+
+
+def _detach_containers(job: Job) -> None:
+    """Detach what is left of the cluster, and with consent all other containers."""
+    has_consent = CONTAINERS_ATTACHED in job.accepted
+    key = "detached" if has_consent else "stranded"
+    names = json.loads(job.scratch.get(_OTHERS, "{}")).get(key, [])
+    for found in job.networks.find_attached(job.step.target):
+        is_other = is_foreign(job.spec, job.backends.installation, found)
+        if has_consent or not is_other:
+            job.networks.disconnect_instance(job.step.target, found.id)
+        if is_other:
+            names.append(found.name)
+            job.scratch[_OTHERS] = json.dumps({key: names})
 
 
 class JoinNetwork(StepHandler):

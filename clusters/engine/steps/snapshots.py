@@ -175,10 +175,6 @@ class TakeSnapshot(StepHandler):
         return self._reads_volumes and job.spec.is_stopped
 
 
-class TakeSafetySnapshot(TakeSnapshot):
-    """Take the safety snapshot before a change; a failure blocks the change."""
-
-
 def save_stopped_cluster(
     job: Job, reason: SnapshotReason, earlier: Manifest | None = None
 ) -> Manifest:

@@ -8,7 +8,7 @@ from clusters.core.text import say
 from clusters.engine.hosts import left_behind
 from clusters.engine.job import Job
 from clusters.engine.steps import lost_hosts
-from clusters.engine.steps.base import VOLUME, StepHandler, name_conflict_failure
+from clusters.engine.steps.base import GONE, VOLUME, StepHandler, name_conflict_failure
 from clusters.engine.steps.networks import release_network
 
 _UNREACHABLE, _CLEANED = "away", "cleaned"
@@ -47,7 +47,7 @@ class RemoveVolume(StepHandler):
 
     def evaluate(self, job: Job, observed: ObservedObject | None) -> Outcome | None:
         if observed is None:
-            return Done(message=say("its data is gone"))
+            return Done(message=say("its data is gone"), result=GONE)
         if not job.owns(observed):
             return Done(
                 message=say(

@@ -10,7 +10,12 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.management.base import ExitCode
 from clusters.management.external.disconnect import DisconnectCommand
-from clusters.management.prompts import read_confirmation
+from clusters.management.prompts import (
+    add_accept,
+    read_confirmation,
+    with_accepted_warnings,
+)
+from clusters.models import Operation
 from clusters.models.operation import OperationKind, OperationState
 from clusters.models.protection import require_unprotected
 from clusters.queries import OperationProgress, RemovalView
@@ -40,6 +45,7 @@ class Command(DisconnectCommand):
             action="store_true",
             help=_("do not wait for unreachable hosts; their data is left there"),
         )
+        add_accept(parser)
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
@@ -51,14 +57,20 @@ class Command(DisconnectCommand):
         confirm = read_confirmation(
             self, args, removal.name, question, _removal_lines(removal)
         )
-        operation = actions.delete_cluster(
-            self.actor,
-            args.name,
-            confirm=confirm,
-            generation=removal.generation,
-            snapshot=args.snapshot,
-            skip_unreachable=args.skip_unreachable,
-        )
+
+        def delete(accept: tuple[str, ...]) -> Operation:
+            return actions.delete_cluster(
+                self.actor,
+                args.name,
+                confirm=confirm,
+                generation=removal.generation,
+                snapshot=args.snapshot,
+                skip_unreachable=args.skip_unreachable,
+                accept=accept,
+            )
+
+        question = _("Detach them, and delete the cluster? [y/N] ")
+        operation = with_accepted_warnings(self, args, delete, question)
         if operation.rules.rolls_back:  # its rollback removes the same things
             self.expected_states = (
                 OperationState.CANCELLED.value,
@@ -69,6 +81,8 @@ class Command(DisconnectCommand):
     def print_success(self, progress: OperationProgress) -> None:
         if progress.kind == OperationKind.DISCONNECT:
             super().print_success(progress)
+        elif progress.kind == OperationKind.DELETE:
+            self.print_line(progress.explanation)
         else:
             self.print_line(_("%s was deleted.") % progress.cluster)
 

@@ -10,6 +10,7 @@ from clusters import actions
 from clusters.management.base import ExitCode
 from clusters.management.operation_control import OperationControlCommand
 from clusters.management.provisioning import ProvisioningCommand
+from clusters.models.operation import OperationKind
 from clusters.queries import OperationProgress
 from clusters.queries.lookup import find_operation
 
@@ -42,3 +43,5 @@ class Command(OperationControlCommand, ProvisioningCommand):
             super().print_success(progress)
         else:
             self.print_line(self.outcome(progress))
+            if progress.kind == OperationKind.DELETE:
+                self.print_line(progress.explanation)

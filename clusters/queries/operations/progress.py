@@ -12,12 +12,13 @@ from clusters.core.errors import NotFoundError
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import StepKind
 from clusters.core.plan.turns import RolloutProgress
+from clusters.core.provisioning.dependents import DISCONNECT
 from clusters.core.text import say
 from clusters.models import Event, Operation, StepRecord
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import FAILED_STATES, OperationKind, OperationState
-from clusters.models.step import StepState, get_rolling_progress
+from clusters.models.step import StepState, find_final_snapshot, get_rolling_progress
 from clusters.queries.codes import format_actor, format_kind
 from clusters.queries.operations.membership import MemberProgressRow, membership_rows
 from clusters.queries.texts import translate, translate_evidence, translate_stored
@@ -122,6 +123,7 @@ class OperationProgress(OperationRow):
     last_event: int
     cluster_exists: bool
     membership: tuple[MemberProgressRow, ...] = ()
+    final_snapshot: str | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -206,6 +208,7 @@ def operation_progress(operation_id: uuid.UUID) -> OperationProgress:
         last_event=operation.last_event,
         cluster_exists=operation.cluster_id is not None,
         membership=membership_rows(operation, records),
+        final_snapshot=find_final_snapshot(operation) or None,
     )
 
 
@@ -284,6 +287,8 @@ def stopped_at_snapshot(operation: Operation) -> bool:
 
 def _can_retry(operation: Operation) -> bool:
     if not operation.is_over or operation.state == OperationState.SUCCEEDED:
+        return False
+    if operation.remedy == DISCONNECT:
         return False
     # An import's file is deleted when it ends.
     return (

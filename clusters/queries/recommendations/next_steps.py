@@ -24,6 +24,7 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.members.outdated import OutdatedDefinition
 from clusters.core.observed import HostFacts
+from clusters.core.provisioning.dependents import VOLUME_IN_USE
 from clusters.core.recommendations.action import (
     OVERRIDING_ACTIONS,
     ActionKind,
@@ -368,5 +369,6 @@ def _retryable_kind(cluster: Cluster, last: Operation | None) -> str:
         return ""
     if last.kind == OperationKind.CREATE and cluster.bootstrap in BY_REGISTRY:
         return ""
-    is_idle_delete = last.kind == OperationKind.DELETE and not last.touched
-    return "" if is_idle_delete else last.kind
+    # A retry would erase data that an export may have taken over.
+    is_refused = not last.touched or last.code == VOLUME_IN_USE
+    return "" if last.kind == OperationKind.DELETE and is_refused else last.kind

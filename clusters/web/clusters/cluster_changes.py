@@ -16,6 +16,7 @@ from django.views.decorators.http import (
 
 from clusters import actions, queries
 from clusters.actions.policy import authorize_action
+from clusters.actions.provisioning.dependents import preview_delete_problems
 from clusters.core.auth.state import PANEL_USER
 from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
 from clusters.core.text import say
@@ -145,7 +146,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
             accept=request.POST.getlist("accept"),
         )
     except SpecError as error:
-        if not (warnings := [one for one in error.problems if one.can_accept]):
+        if not (warnings := [p for p in error.problems if p.field != "confirm"]):
             form.add_error("confirm", str(error_context(error)["what"]))
         return _render_confirmation(
             request, name, form, warnings=warnings, status=error_status(error)
@@ -206,6 +207,8 @@ def _render_confirmation(
         by_code = {one.code: one for one in (*uncopied_write_warnings(name), *warnings)}
         context |= choices_context(request, list(by_code.values()))
         return render(request, "external/disconnect.html", context, status=status)
+    problems = warnings or preview_delete_problems(get_actor(request), name)
+    context |= choices_context(request, problems)
     context["migration"] = find_migration(name)
     context["has_generated_password"] = cluster_credentials(name).user == PANEL_USER
     return render(request, "clusters/delete.html", context, status=status)

@@ -112,7 +112,7 @@ def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
         address = keep_revision_url(operation)
         return (Link(words=label, address=address),) if address else ()
     if operation.kind != OperationKind.CREATE or not operation.can_retry:
-        return ()
+        return tuple(_final_snapshot_links(operation))
     return (*_store_links(operation), *_edit_links(operation))
 
 
@@ -133,6 +133,15 @@ def new_store_links(request: HttpRequest, operation: OperationProgress) -> list[
         )
         for name, protocol in stores.values_list("name", "protocol")
     ]
+
+
+def _final_snapshot_links(operation: OperationProgress) -> Iterator[Link]:
+    if not (operation.final_snapshot and operation.is_over):
+        return
+    address = reverse("snapshot_restore", args=[operation.final_snapshot])
+    yield Link(words=_("Restore the final snapshot…"), address=address)
+    address = reverse("snapshots", query={"cluster": operation.cluster})
+    yield Link(words=_("Show snapshots"), address=address)
 
 
 def _rewind_links(operation: OperationProgress) -> Iterator[Link]:

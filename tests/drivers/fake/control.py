@@ -113,13 +113,16 @@ class Control:
         with self.pretence.lock:
             self.engine.volumes[name] = Volume(name, labels)
 
-    def add_instance(self, name: str, network: str, labels: dict[str, str]) -> None:
+    def add_instance(
+        self, name: str, network: str, labels: dict[str, str], volume: str = ""
+    ) -> None:
         foreign = Instance(
             id=secrets.token_hex(32),
             name=name,
             member="",
             labels=labels,
             network=network,
+            volume=volume,
             state="running",
         )
         with self.pretence.lock:

@@ -22,6 +22,8 @@ READ_ONLY_CALLS = frozenset(
         "read_file",
         "instance_config",
         "find_volumes",
+        "find_volume_users",
+        "find_attached",
         "find_networks",
         "names_on_network",
         "busy_ports",

@@ -66,6 +66,14 @@ class Engine(VersionLayer):
             if is_created_by(i.labels, installation)
         ]
 
+    def find_volume_users(self, name: str) -> list[dict[str, Any]]:
+        found = self.instances.values()
+        return [_describe_instance(i) for i in found if i.volume == name]
+
+    def find_attached(self, network: str) -> list[dict[str, Any]]:
+        found = self.instances.values()
+        return [_describe_instance(i) for i in found if network in i.networks]
+
     def find_volumes(self, installation: str) -> list[dict[str, Any]]:
         return [
             {"id": name, "name": name, "labels": volume.labels}

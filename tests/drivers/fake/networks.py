@@ -90,6 +90,7 @@ class NetworkLayer:
         if network is None:
             return
         attached = [i for i in self.instances.values() if network.name in i.networks]
+        attached = [i for i in attached if i.member or i.state == "running"]
         users = [i.name for i in attached if i.host in {"", host}]
         users += network.foreign_aliases.values()
         if users or self.is_inside(network.name):

@@ -1,0 +1,60 @@
+"""Ask a worker what else uses the volumes and the network of a cluster."""
+
+from collections.abc import Sequence
+from contextlib import closing, suppress
+from functools import partial
+
+from clusters.actions.key_requests import BRIEF_WAIT_SECONDS
+from clusters.actions.lookup import find_cluster
+from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.waiting import count_waiting_read
+from clusters.core.errors import PanelError, Problem
+from clusters.core.keyspace.wire import from_wire
+from clusters.core.provisioning.dependents import (
+    FIND_DEPENDENTS,
+    Dependent,
+    dependent_problems,
+)
+from clusters.core.spec import HostKind
+from clusters.live_reads.reader import LiveReader, Read
+from clusters.models import Cluster, Installation
+
+
+def preview_delete_problems(actor: Actor, name: str) -> list[Problem]:
+    """Return what stands in the way of a delete, as far as the hosts answer at once.
+
+    The delete's own check decides.
+    """
+    cluster = find_cluster(name)
+    return preview_delete_problems_of(actor, [cluster])[cluster]
+
+
+def preview_delete_problems_of(
+    actor: Actor, clusters: Sequence[Cluster]
+) -> dict[Cluster, list[Problem]]:
+    """Do as `preview_delete_problems` for several clusters, with one wait."""
+    for cluster in clusters:
+        authorize(actor, AccessLevel.VIEW, cluster=cluster)
+    problems: dict[Cluster, list[Problem]] = {cluster: [] for cluster in clusters}
+    with suppress(PanelError):  # too many reads are waiting
+        for cluster, read in _read(
+            list(filter(_may_have_dependents, clusters))
+        ).items():
+            found = [from_wire(Dependent, one) for one in read.result or ()]
+            problems[cluster] = dependent_problems(cluster.name, found)
+    return problems
+
+
+def _may_have_dependents(cluster: Cluster) -> bool:
+    is_local = HostKind(cluster.host_kind).capabilities.local
+    return cluster.is_managed and not (is_local or cluster.taken_over_by)
+
+
+def _read(clusters: Sequence[Cluster]) -> dict[Cluster, Read]:
+    if not clusters:
+        return {}
+    with count_waiting_read(), closing(LiveReader(Installation.mark())) as reader:
+        start = partial(reader.start, FIND_DEPENDENTS, "", uses_host=False)
+        reads = {one: start({"cluster": str(one.pk)}) for one in clusters}
+        reader.wait(BRIEF_WAIT_SECONDS)
+    return reads

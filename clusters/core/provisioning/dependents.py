@@ -1,0 +1,126 @@
+"""What else uses a cluster's volumes or network, and what that means for a delete."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.errors import Problem
+from clusters.core.text import NOTHING, Text, say
+
+# The kind of the live read that finds them
+FIND_DEPENDENTS = "find_dependents"
+CONTAINERS_ATTACHED = "containers_attached"
+VOLUME_IN_USE = "volume_in_use"
+# The remedy of a delete that found the cluster running from an export. It has no retry:
+# that would erase the data once those members are down.
+DISCONNECT = "disconnect"
+_MAX_NAMES = 20
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Dependent:
+    """A container, unit or process that a delete of the cluster does not remove.
+
+    It uses the `volume`, or else the cluster's own network. With `may_be_export`, it is
+    part of a Compose project or has a member's name. `member_of` is the other cluster
+    that it is a member of.
+    """
+
+    name: str
+    host: str
+    volume: str = ""
+    is_running: bool = True
+    may_be_export: bool = False
+    member_of: str = ""
+
+
+def find_attached(found: Sequence[Dependent]) -> list[Dependent]:
+    """Return the containers that must leave a network, so that it can be removed.
+
+    The network is kept on a host where the members of another cluster use it.
+    """
+    on_network = [one for one in found if not one.volume]
+    shared = {one.host for one in on_network if one.member_of}
+    return [one for one in on_network if one.host not in shared]
+
+
+def dependent_problems(name: str, found: Sequence[Dependent]) -> list[Problem]:
+    """Return the error for volumes in use, and the warning about attached containers.
+
+    Docker removes a network despite stopped containers, so they are only advisory.
+    """
+    problems = []
+    if any(one.volume for one in found):
+        text = join_sentences(*explain_volumes_in_use(name, found))
+        problems.append(Problem(field="name", code=VOLUME_IN_USE, text=text))
+    if attached := find_attached(found):
+        effect = say(
+            "If you accept this (etcdpanel cluster delete {name} --accept "
+            "containers_attached), the delete detaches them from it. It neither stops "
+            "nor removes them.",
+            name=name,
+        )
+        problem = Problem(
+            field="accept",
+            code=CONTAINERS_ATTACHED,
+            text=join_sentences(describe_attached(name, attached), effect),
+            can_accept=True,
+            is_advisory=not any(one.is_running for one in attached),
+        )
+        problems.append(problem)
+    return problems
+
+
+def describe_attached(name: str, attached: Sequence[Dependent]) -> Text:
+    text = say(
+        "Other containers are attached to the network of {name}: {names}.",
+        name=name,
+        names=format_names(one.name for one in attached),
+    )
+    stopped = [one.name for one in attached if not one.is_running]
+    return join_sentences(text, describe_stranded(stopped))
+
+
+def describe_stranded(names: Sequence[str]) -> Text:
+    text = say(
+        "Stopped containers cannot start without that network until they are detached "
+        "from it: {names}.",
+        names=format_names(names),
+    )
+    return text if names else NOTHING
+
+
+def explain_volumes_in_use(name: str, found: Sequence[Dependent]) -> tuple[Text, Text]:
+    """Return who uses which volumes, and the advice."""
+    users = [one for one in found if one.volume]
+    why = say(
+        "{name} cannot be deleted, because its data in {volumes} is in use by {users}.",
+        name=name,
+        volumes=format_names(one.volume for one in users),
+        users=format_names(f"{one.name} ({one.host})" for one in users),
+    )
+    if may_run_from_export(found):
+        return why, advise_disconnect(name)
+    return why, say(
+        "The panel removes nothing that it did not create. Remove those first, even if "
+        "they are stopped."
+    )
+
+
+def advise_disconnect(name: str) -> Text:
+    return say(
+        "If the cluster runs from an export now, a delete would erase its data. To "
+        "keep the data, disconnect the cluster instead (etcdpanel cluster disconnect "
+        "{name}).",
+        name=name,
+    )
+
+
+def may_run_from_export(found: Sequence[Dependent]) -> bool:
+    return any(one.volume and one.may_be_export for one in found)
+
+
+def format_names(names: Iterable[str]) -> str:
+    ordered = sorted(set(names))
+    more = ["…"] if len(ordered) > _MAX_NAMES else []
+    return ", ".join([*ordered[:_MAX_NAMES], *more])

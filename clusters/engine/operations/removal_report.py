@@ -1,0 +1,78 @@
+"""The result of a delete: what is gone, what was detached, and the final snapshot."""
+
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.plan import StepKind
+from clusters.core.provisioning.dependents import describe_stranded, format_names
+from clusters.core.text import NOTHING, Text, say
+from clusters.models import Operation, StepRecord
+from clusters.models.operation import OperationKind
+from clusters.models.step import StepState, find_final_snapshot
+
+_DATA = (StepKind.REMOVE_VOLUME, StepKind.REMOVE_OLD_DATA)
+_PARTS = (
+    ((StepKind.REMOVE_MEMBER,), say("Members already removed: {names}.")),
+    ((StepKind.REMOVE_NETWORK,), say("Network already removed: {names}.")),
+    (_DATA, say("Data already erased: {names}.")),
+)
+
+
+def describe_delete(row: Operation) -> Text:
+    """Return the result if a delete has succeeded, and else nothing."""
+    if row.kind != OperationKind.DELETE:
+        return NOTHING
+    return join_sentences(
+        say("{name} was deleted.", name=row.cluster_name),
+        _describe_snapshot(row),
+        _describe_network(row),
+    )
+
+
+def describe_unfinished_delete(row: Operation) -> Text:
+    """Return what a delete that did not succeed, or an earlier one, has removed."""
+    if row.kind != OperationKind.DELETE or row.cluster_id is None:
+        return NOTHING
+    if not row.touched:
+        return say("This delete has removed nothing.")
+    begun = [step for step in row.steps.all() if step.started_at]
+    done = [step for step in begun if _has_removed(step)]
+    parts = [
+        Text(text.template, {"names": format_names(names)})
+        for kinds, text in _PARTS
+        if (names := [step.target for step in done if step.kind in kinds])
+    ]
+    data = [step for step in begun if step.kind in _DATA]
+    if unsure := [step.target for step in data if step.state != StepState.SUCCEEDED]:
+        parts.append(
+            say("Data that may be erased: {names}.", names=format_names(unsure))
+        )
+    if not data:
+        parts.append(say("This delete has erased no data."))
+    return join_sentences(*parts, _describe_network(row), _describe_snapshot(row))
+
+
+def _has_removed(step: StepRecord) -> bool:
+    return step.state == StepState.SUCCEEDED and bool(step.result.get("is_gone"))
+
+
+def _describe_snapshot(row: Operation) -> Text:
+    found = find_final_snapshot(row)
+    return say("Its final snapshot is {id}.", id=found) if found else NOTHING
+
+
+def _describe_network(row: Operation) -> Text:
+    steps = row.steps.filter(kind=StepKind.REMOVE_NETWORK)
+    results = list(steps.values_list("result", flat=True))
+    detached, stranded, sharing = (
+        [name for result in results for name in result.get(key, ())]
+        for key in ("detached", "stranded", "kept_for")
+    )
+    parts = [describe_stranded(stranded)]
+    if detached:
+        text = say("Detached from its network: {names}.", names=format_names(detached))
+        parts.insert(0, text)
+    if sharing:
+        names = format_names(sharing)
+        parts.append(
+            say("Its network is kept for the members of {names}.", names=names)
+        )
+    return join_sentences(*parts)

@@ -1,0 +1,104 @@
+"""The safety snapshot, also for a delete that follows an unfinished one."""
+
+from clusters.core.backups.manifest import Manifest, SnapshotReason, describe_snapshot
+from clusters.core.errors import BackendError
+from clusters.core.etcd.ids import as_hex
+from clusters.core.outcome import Done, Outcome
+from clusters.core.plan import StepKind
+from clusters.core.text import say
+from clusters.engine.backups.offline_snapshots import NOTHING_LEFT, save_most_advanced
+from clusters.engine.job import Job
+from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot
+from clusters.models import Operation, Snapshot, StepRecord
+from clusters.models.operation import READ_ONLY_KINDS, OperationKind
+from clusters.models.step import StepState
+
+_REUSED = "reused"
+# These leave the data as it is.
+_HARMLESS_KINDS = (*READ_ONLY_KINDS, OperationKind.DELETE, OperationKind.REPAIR)
+
+
+class TakeSafetySnapshot(TakeSnapshot):
+    """Take the safety snapshot before a change; a failure blocks the change.
+
+    A delete reuses the snapshot of an earlier one if the data still has its revision,
+    or is gone. If the earlier one has removed the members, it reads their volumes.
+    """
+
+    def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
+        attempts = _find_earlier_deletes(job)
+        earlier = _find_snapshot(attempts)
+        if earlier and (_REUSED in job.scratch or _has_all_data(earlier, observed)):
+            text = say(
+                "reused from the earlier delete: {what}",
+                what=describe_snapshot(earlier),
+            )
+            return Done(message=text, result={"key": earlier.key})
+        if _reads_volumes(job, observed, attempts):
+            return None
+        return super().evaluate(job, observed)
+
+    def apply(self, job: Job, observed: SnapshotState) -> None:
+        attempts = _find_earlier_deletes(job)
+        if not _reads_volumes(job, observed, attempts):
+            super().apply(job, observed)
+            return
+        earlier, drivers = _find_snapshot(attempts), job.backends.drivers
+        members = [m for m in job.spec.voters if drivers[m.host].facts().usable]
+        # A change of users or roles has no revision.
+        comparable = None if earlier and earlier.authentication else earlier
+        try:
+            saved = save_most_advanced(
+                job, members, SnapshotReason.BEFORE_DELETE, comparable
+            )
+        except BackendError as error:
+            if error.code != NOTHING_LEFT or earlier is None:
+                raise
+            saved = earlier
+        if earlier and saved.key == earlier.key:
+            job.scratch[_REUSED] = earlier.key
+
+
+def _find_earlier_deletes(job: Job) -> list[Operation]:
+    """Return a delete's earlier attempts since the last change, newest first."""
+    own = Operation.objects.get(pk=job.operation)
+    if own.kind != OperationKind.DELETE:
+        return []
+    before = Operation.objects.filter(cluster=own.cluster_id).exclude(pk=own.pk)
+    if changed := before.filter(touched=True).exclude(kind__in=_HARMLESS_KINDS).first():
+        before = before.filter(created_at__gt=changed.created_at)
+    return list(before.filter(kind=OperationKind.DELETE))
+
+
+def _find_snapshot(attempts: list[Operation]) -> Manifest | None:
+    steps = StepRecord.objects.filter(
+        operation__in=attempts, kind=StepKind.COPY_FIRST, state=StepState.SUCCEEDED
+    )
+    keys = [step.result.get("key") for step in steps]
+    row = Snapshot.objects.restorable().filter(key__in=keys, deleted_at=None).first()
+    return Manifest.from_json(row.manifest) if row else None
+
+
+def _has_all_data(earlier: Manifest, observed: SnapshotState) -> bool:
+    """Return whether a running member, or a newer snapshot, has nothing more."""
+    if taken := observed.taken:  # the members that are left may be behind
+        return not taken.has_quorum and taken.revision < earlier.revision
+    if observed.source is None:
+        return False
+    report = observed.reports[observed.source.name]
+    if as_hex(report.cluster_id) != earlier.cluster_id or not report.revision:
+        return False
+    if not report.serves:
+        return report.revision <= earlier.revision
+    has_users = earlier.authentication or report.wants_login
+    return report.revision == earlier.revision and not has_users
+
+
+def _reads_volumes(
+    job: Job, observed: SnapshotState, attempts: list[Operation]
+) -> bool:
+    if observed.taken or observed.source or not attempts:
+        return False
+    if job.spec.is_stopped:
+        return _find_snapshot(attempts) is not None
+    return any(attempt.touched for attempt in attempts)

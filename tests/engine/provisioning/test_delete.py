@@ -1,0 +1,335 @@
+"""A delete checks everything before it removes anything, and says what it has done."""
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from clusters import actions
+from clusters.actions.provisioning import dependents
+from clusters.core.errors import ConflictError
+from clusters.core.plan import StepKind
+from clusters.engine.hosts.dependents import prepare_dependents_read
+from clusters.engine.operations import dispatch, executor
+from clusters.models import Cluster, Operation, Snapshot
+from tests.api.conftest import api, token, user  # noqa: F401 (fixtures)
+from tests.engine.conftest import ACTOR
+from tests.engine.machines import power_off
+from tests.management.conftest import _in_english, manage  # noqa: F401 (fixtures)
+from tests.web.conftest import Visitor
+
+CONSENT = ["containers_attached"]
+COMPOSE = {"com.docker.compose.project": "a"}
+NOTHING_LEFT = {"instances": [], "networks": [], "volumes": []}
+
+
+@pytest.fixture
+def remove(finish):
+    def run(**options):
+        return finish(actions.delete_cluster(ACTOR, "a", confirm="a", **options))
+
+    return run
+
+
+@pytest.fixture
+def retry(finish):
+    return lambda done: finish(actions.retry_operation(ACTOR, done.id))
+
+
+@pytest.fixture
+def after(monkeypatch):
+    """Return a function that lets something happen after the next call of a step."""
+
+    def patch(kind, event):
+        apply, events = executor.HANDLERS[kind].apply, iter([event])
+
+        def apply_then_event(*given):
+            apply(*given)
+            next(events, lambda: None)()
+
+        monkeypatch.setattr(executor.HANDLERS[kind], "apply", apply_then_event)
+
+    return patch
+
+
+@pytest.fixture
+def live_reads(monkeypatch):
+    """Answer the live read in this process, which has no broker."""
+
+    def read(cluster):
+        result = prepare_dependents_read({"cluster": str(cluster.pk)})()
+        return SimpleNamespace(result=json.loads(json.dumps(result)))
+
+    monkeypatch.setattr(dependents, "_read", lambda rows: {c: read(c) for c in rows})
+
+
+@pytest.fixture
+def admin(cluster, django_user_model):
+    return Visitor(django_user_model.objects.create_superuser("sam"))
+
+
+def write(world):
+    port = Cluster.objects.get(name="a").members.first().client_port
+    return world.write(f"127.0.0.1:{port}")
+
+
+def final_snapshots():
+    rows = Snapshot.objects.filter(manifest__reason="before_delete")
+    return [str(pk) for pk in rows.values_list("pk", flat=True)]
+
+
+def test_an_attached_container_is_named_and_detached_with_consent(
+    cluster, world, remove
+):
+    world.add_instance("app", "a-net")
+    before = world.things()
+
+    refused = remove(snapshot=True)
+
+    assert (refused.state, refused.code) == ("rejected", "containers_attached")
+    assert "network of a: app." in refused.explanation
+    assert refused.advice.startswith("This delete has removed nothing.")
+    assert (world.things(), final_snapshots()) == (before, [])
+    done = remove(accept=CONSENT)
+    assert done.explanation == "a was deleted. Detached from its network: app."
+    assert world.things() == NOTHING_LEFT | {"instances": ["app"]}
+
+
+def test_a_stopped_container_needs_no_consent(cluster, world, remove, live_reads):
+    world.add_instance("app", "a-net")
+    world.crash("app")
+
+    done = remove()
+
+    assert done.state == "succeeded"
+    assert "until they are detached from it: app." in done.explanation
+
+
+def test_containers_on_an_existing_network_are_left_alone(
+    host, world, create, finish, remove
+):
+    world.add_network("shared")
+    world.add_instance("app", "shared")
+    finish(create(network="shared"))
+
+    assert remove().explanation == "a was deleted."
+    assert world.things()["networks"] == ["shared"]
+
+
+def test_the_network_is_kept_for_another_cluster(
+    cluster, world, create, finish, remove
+):
+    other = create("b", size=1, network="a-net", member_names=("other",))
+    assert finish(other).state == "succeeded"
+
+    done = remove(accept=CONSENT)
+
+    assert done.explanation.endswith("Its network is kept for the members of b.")
+    assert world.things()["networks"] == ["a-net"]
+    assert not world.counts()["disconnect_instance", "b-other"]
+
+
+def test_the_rollback_of_a_create_has_the_consent(host, world, create, remove, after):
+    world.form_after(3600)
+    operation = create()
+
+    def attach_and_delete():
+        world.add_instance("app", "a-net")
+        actions.delete_cluster(ACTOR, "a", confirm="a", accept=CONSENT)
+
+    after(StepKind.START_MEMBER, attach_and_delete)
+    while not Operation.objects.get(pk=operation.pk).is_over:
+        dispatch.advance_operation(operation.pk)
+
+    assert world.things() == NOTHING_LEFT | {"instances": ["app"]}
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+def test_a_mounted_volume_refuses_the_delete(cluster, world, remove, retry, is_running):
+    world.add_instance("backup", volume="a-etcd3-data")
+    if not is_running:
+        world.crash("backup")
+    before = world.things()
+
+    refused = remove(accept=CONSENT, skip_unreachable=True)
+
+    assert (refused.state, refused.code) == ("rejected", "volume_in_use")
+    assert "a-etcd3-data is in use by backup (world)" in refused.explanation
+    assert world.things() == before
+    world.remove("backup")
+    assert retry(refused).state == "succeeded"
+
+
+def test_mounted_old_data_refuses_the_delete(cluster, world, change, remove):
+    assert change("remove", "etcd3", accept=["even_size"]).state == "succeeded"
+    (old,) = Cluster.objects.get().old_data
+    world.add_instance("backup", volume=old["volume"])
+
+    assert remove().code == "volume_in_use"
+    assert old["volume"] in world.things()["volumes"]
+
+
+def test_the_data_of_an_export_is_not_erased_by_a_retry(cluster, world, remove, retry):
+    world.add_instance("a-etcd1-1", labels=COMPOSE, volume="a-etcd1-data")
+
+    refused = remove()
+    world.remove("a-etcd1-1")
+
+    assert "etcdpanel cluster disconnect a" in refused.advice
+    assert not refused.can_retry
+    with pytest.raises(ConflictError, match="not retried"):
+        retry(refused)
+
+
+@pytest.mark.usefixtures("short_slices")
+def test_nothing_is_removed_while_one_host_is_unreachable(
+    form_on_machines, world, finish
+):
+    form_on_machines(3, 3)
+    power_off(world, "m3")
+    before = world.things()
+    operation = actions.delete_cluster(ACTOR, "a", confirm="a")
+
+    dispatch.advance_operation(operation.pk)
+
+    assert operation.steps.get(seq=0).state == "running"
+    actions.cancel_operation(ACTOR, operation.pk)
+    assert finish(operation).state == "cancelled"
+    assert world.things() == before
+
+
+@pytest.mark.parametrize("options", [{"network": "a-net"}, {"volume": "a-etcd2-data"}])
+def test_a_late_container_costs_no_data_and_the_retry_reuses_the_snapshot(
+    cluster, world, remove, retry, after, options
+):
+    after(StepKind.REMOVE_MEMBER, lambda: world.add_instance("late", **options))
+    volumes = world.things()["volumes"]
+
+    failed = remove(snapshot=True)
+
+    assert failed.state == "failed"
+    assert failed.advice.startswith(
+        "Members already removed: etcd1, etcd2, etcd3. This delete has erased no data."
+    )
+    assert world.things()["volumes"] == volumes
+    world.remove("late")
+    done = retry(failed)
+    assert final_snapshots() == [done.final_snapshot] == [failed.final_snapshot]
+    assert f"Its final snapshot is {done.final_snapshot}." in done.explanation
+
+
+def test_a_retry_reuses_the_snapshot_of_erased_data(cluster, world, remove, retry):
+    write(world)
+    world.refuse("remove_volume", "a-etcd2-data")
+
+    failed = remove(snapshot=True)
+
+    assert "Data already erased: etcd1, etcd3." in failed.advice
+    assert "Data that may be erased: etcd2." in failed.advice
+    world.remove("a-etcd2-data")
+    assert retry(failed).final_snapshot == failed.final_snapshot
+
+
+@pytest.mark.parametrize("has_write", [False, True])
+def test_a_retry_takes_a_new_snapshot_only_after_a_write(
+    cluster, world, remove, retry, after, has_write
+):
+    after(StepKind.COPY_FIRST, lambda: world.add_instance("late", "a-net"))
+    refused = remove(snapshot=True)
+    assert refused.state == "rejected"
+    world.remove("late")
+    if has_write:
+        write(world)
+
+    done = retry(refused)
+
+    assert (done.final_snapshot != refused.final_snapshot) == has_write
+    assert len(final_snapshots()) == 1 + has_write
+
+
+def test_a_retry_saves_writes_that_only_the_volumes_have(
+    cluster, world, remove, retry, after
+):
+    after(StepKind.COPY_FIRST, lambda: write(world))
+    world.refuse("remove_network")
+    failed = remove(snapshot=True)
+
+    done = retry(failed)
+
+    first, last = (Snapshot.objects.get(pk=x.final_snapshot) for x in (failed, done))
+    assert last.revision == first.revision + 1
+
+
+def test_a_stopped_cluster_is_deleted_with_a_snapshot(cluster, world, change, remove):
+    revision = write(world)
+    assert change("stop_cluster", confirm="a").state == "succeeded"
+
+    done = remove(snapshot=True)
+
+    assert Snapshot.objects.get(pk=done.final_snapshot).revision == revision
+    assert world.things() == NOTHING_LEFT
+
+
+@pytest.mark.usefixtures("live_reads")
+def test_the_page_asks_for_consent_and_links_the_snapshot(admin, world, finish):
+    world.add_instance("app", "a-net")
+    path, answers = "/clusters/a/delete/", {"confirm": "a", "snapshot": "on"}
+
+    assert "network of a: app." in admin.get(path).text
+    assert admin.post(path, answers).root.one("input", name="accept")
+    admin.post(path, answers, accept=CONSENT)
+
+    done = finish(Operation.objects.get(kind="delete"))
+    link = f"/snapshots/{done.final_snapshot}/restore/"
+    assert admin.get(f"/operations/{done.id}/").root.one("a", href=link)
+    in_admin = admin.get(f"/admin/clusters/operation/{done.id}/change/")
+    link = f"/admin/clusters/snapshot/{done.final_snapshot}/change/"
+    assert in_admin.root.one("a", href=link)
+
+
+@pytest.mark.usefixtures("live_reads")
+def test_the_page_has_no_form_while_a_volume_is_in_use(admin, world):
+    world.add_instance("a-etcd1-1", labels=COMPOSE, volume="a-etcd1-data")
+
+    page = admin.get("/clusters/a/delete/")
+
+    assert "disconnect the cluster instead" in page.text
+    assert not page.root.all("input", name="confirm")
+
+
+@pytest.mark.usefixtures("live_reads")
+@pytest.mark.parametrize("is_bulk", [False, True])
+def test_the_admin_site_offers_the_snapshot_and_asks_for_consent(
+    admin, cluster, world, finish, is_bulk
+):
+    world.add_instance("app", "a-net")
+    path, answers = f"/admin/clusters/cluster/{cluster.pk}/delete/", {}
+    if is_bulk:
+        path = "/admin/clusters/cluster/"
+        answers = {"action": "delete_clusters", "_selected_action": cluster.pk}
+
+    page = admin.post(path, answers) if is_bulk else admin.get(path)
+
+    assert page.answers[f"snapshot_{cluster.pk}"]
+    assert "network of a: app." in page.text
+    typed = {"confirm": "a", "generation": cluster.generation, "snapshot": "on"}
+    answers |= {f"{name}_{cluster.pk}": value for name, value in typed.items()}
+    admin.post(path, answers, confirmed="yes")
+    assert not Operation.objects.filter(kind="delete").exists()
+    admin.post(path, answers | {f"accept_{cluster.pk}": CONSENT}, confirmed="yes")
+    assert finish(Operation.objects.get(kind="delete")).final_snapshot
+
+
+@pytest.mark.usefixtures("live_reads")
+def test_rest_and_the_command_ask_for_consent(cluster, world, api, manage, finish):  # noqa: F811
+    world.add_instance("app", "a-net")
+    path = "/clusters/a/?confirm=a&snapshot=true"
+
+    assert api.send("DELETE", path).json()["code"] == "containers_attached"
+    refused = manage("delete_cluster", "a", "--confirm", "a")
+    assert "--accept containers_attached" in refused.err
+    started = api.send("DELETE", f"{path}&accept=containers_attached").json()
+
+    finish(Operation.objects.get(pk=started["operation"]))
+    found = api.found(f"/operations/{started['operation']}/")
+    assert [found["final_snapshot"]] == final_snapshots()
