@@ -19,6 +19,7 @@ from tests.management.conftest import _in_english, manage  # noqa: F401 (fixture
 from tests.web.conftest import Visitor
 
 CONSENT = ["containers_attached"]
+STOP = {"accept": ["breaks_quorum"], "confirm": "a"}
 COMPOSE = {"com.docker.compose.project": "a"}
 NOTHING_LEFT = {"instances": [], "networks": [], "volumes": []}
 
@@ -161,7 +162,7 @@ def test_a_mounted_volume_refuses_the_delete(cluster, world, remove, retry, is_r
 
 
 def test_mounted_old_data_refuses_the_delete(cluster, world, change, remove):
-    assert change("remove", "etcd3", accept=["even_size"]).state == "succeeded"
+    assert change("remove", "etcd3", accept=["size_even"]).state == "succeeded"
     (old,) = Cluster.objects.get().old_data
     world.add_instance("backup", volume=old["volume"])
 
@@ -262,7 +263,7 @@ def test_a_retry_saves_writes_that_only_the_volumes_have(
 
 def test_a_stopped_cluster_is_deleted_with_a_snapshot(cluster, world, change, remove):
     revision = write(world)
-    assert change("stop_cluster", confirm="a").state == "succeeded"
+    assert change("stop_cluster", **STOP).state == "succeeded"
 
     done = remove(snapshot=True)
 
@@ -310,7 +311,7 @@ def test_the_admin_site_offers_the_snapshot_and_asks_for_consent(
 
     page = admin.post(path, answers) if is_bulk else admin.get(path)
 
-    assert page.answers[f"snapshot_{cluster.pk}"]
+    assert page.root.one("input", name=f"snapshot_{cluster.pk}").has("checked")
     assert "network of a: app." in page.text
     typed = {"confirm": "a", "generation": cluster.generation, "snapshot": "on"}
     answers |= {f"{name}_{cluster.pk}": value for name, value in typed.items()}
