@@ -22,6 +22,7 @@ from tests.builders import (
     observed_resource,
     request,
 )
+from tests.core.operations.test_step_order import prerequisites
 
 pytestmark = pytest.mark.quick
 
@@ -45,6 +46,7 @@ ALL = "every member must register (1 in total)"
 READ = "its only member must answer a linearizable read"
 POLICY = "restarts automatically once the cluster has formed"
 ONCE = "members need the store only to form the cluster"
+NETWORK_REMOVAL = "remove_network a-net@docker"
 GONE = "the cluster is being deleted"
 IMAGE = ObservedImage(id="d", reference="coredns:1", pinned="")
 
@@ -180,30 +182,16 @@ def test_a_proxy_starts_when_the_cluster_has_formed():
 )
 def test_removal_detaches_the_store_before_the_network(plan, cause):
     steps = plan(draft_spec("discovery_v2", extra=1), observed_cluster())
-    assert lines(steps) == [
-        f"remove_member etcd1@docker: {cause}",
-        f"remove_volume etcd1@docker: {cause}",
-        f"remove_member etcd2@docker: {cause}",
-        f"remove_volume etcd2@docker: {cause}",
-        f"remove_network a-net@docker: {cause}",
-        f"detach_store meet@docker: {cause}",
-        f"forget_cluster a: {cause}",
-    ]
-    network = next(s for s in steps if s.kind == StepKind.REMOVE_NETWORK)
-    assert any("detach_store" in need for need in network.needs)
+    assert f"detach_store meet@docker: {cause}" in lines(steps)
+    assert "detach_store meet@docker" in prerequisites(steps, NETWORK_REMOVAL)
 
 
 def test_removal_includes_the_name_server():
     steps = plan_removal(draft_spec("dns_srv", domain="ex.test"), observed_cluster())
-    assert lines(steps) == [
-        f"remove_member etcd1@docker: {GONE}",
-        f"remove_volume etcd1@docker: {GONE}",
-        f"remove_network a-net@docker: {GONE}",
-        f"remove_dns a-dns@docker: {GONE}",
-        f"forget_cluster a: {GONE}",
-    ]
-    network = next(s for s in steps if s.kind == StepKind.REMOVE_NETWORK)
-    assert any("remove_dns" in need for need in network.needs)
+    assert "remove_dns a-dns@docker" in prerequisites(steps, NETWORK_REMOVAL)
+    assert "remove_member etcd1@docker" in prerequisites(
+        steps, "remove_dns a-dns@docker"
+    )
 
 
 # Repair

@@ -169,16 +169,20 @@ def test_unobserved_host_is_planned_as_empty():
 # Removal
 
 
+WITHOUT_NETWORK = [
+    *("check_removal", "remove_member"),
+    *("check_removal", "remove_volume", "forget_cluster"),
+]
+
+
 def test_removal_removes_resources_then_the_cluster_row():
     deleted = "the cluster is being deleted"
     assert lines(plan_removal(spec(), observed_running())) == [
-        f"remove_member etcd1@docker: {deleted}",
-        f"remove_volume etcd1@docker: {deleted}",
-        f"remove_member etcd2@docker: {deleted}",
-        f"remove_volume etcd2@docker: {deleted}",
-        f"remove_member etcd3@docker: {deleted}",
-        f"remove_volume etcd3@docker: {deleted}",
+        "check_removal a: everything is checked before the first change",
+        *(f"remove_member etcd{n}@docker: {deleted}" for n in (1, 2, 3)),
+        "check_removal a #2: erasing the data cannot be undone",
         f"remove_network a-net@docker: {deleted}",
+        *(f"remove_volume etcd{n}@docker: {deleted}" for n in (1, 2, 3)),
         f"forget_cluster a: {deleted}",
     ]
 
@@ -195,16 +199,12 @@ def test_process_removal_has_no_network_step():
     assert [
         step.kind
         for step in plan_removal(one, observed_cluster(observed_host("local")))
-    ] == [
-        "remove_member",
-        "remove_volume",
-        "forget_cluster",
-    ]
+    ] == WITHOUT_NETWORK
 
 
 def test_the_panel_leaves_the_network_that_it_removes():
     plan = lines(plan_removal(spec(size=1), observed_running(panel_inside=True)))
-    assert plan[2:4] == [
+    assert plan[2:5:2] == [
         f"leave_network a-net@docker: {IN_IT}",
         "remove_network a-net@docker: the cluster is being deleted",
     ]
@@ -215,7 +215,7 @@ def test_an_existing_network_is_neither_removed_nor_left():
     definition = spec(network="theirs", size=1)
     plan = plan_removal(definition, observed_running(panel_inside=True))
     kinds = [step.kind for step in plan]
-    assert kinds == ["remove_member", "remove_volume", "forget_cluster"]
+    assert kinds == WITHOUT_NETWORK
 
 
 def test_a_removal_clears_every_host():
@@ -230,14 +230,11 @@ def test_a_removal_clears_every_host():
     )
     keys = [step.key for step in plan_removal(definition, observed_cluster())]
     assert keys == [
-        "remove_member etcd1@w1",
-        "remove_volume etcd1@w1",
-        "remove_member etcd3@w1",
-        "remove_volume etcd3@w1",
-        "remove_network a-net@w1",
-        "remove_member etcd2@w2",
-        "remove_volume etcd2@w2",
-        "remove_network a-net@w2",
+        "check_removal a",
+        *("remove_member etcd1@w1", "remove_member etcd3@w1", "remove_member etcd2@w2"),
+        "check_removal a #2",
+        *("remove_network a-net@w1", "remove_network a-net@w2"),
+        *("remove_volume etcd1@w1", "remove_volume etcd3@w1", "remove_volume etcd2@w2"),
         "forget_cluster a",
     ]
 
@@ -247,7 +244,8 @@ def test_rollback_has_the_removal_steps_with_another_cause():
         plan_create_rollback(spec(), observed_running()),
         plan_removal(spec(), observed_running()),
     )
-    assert [step.key for step in back] == [step.key for step in removal]
+    changes = {step.key for step in removal if step.kind != "check_removal"}
+    assert {step.key for step in back} == changes
     assert {str(step.cause) for step in back} == {"the create is being rolled back"}
 
 

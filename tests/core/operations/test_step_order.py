@@ -192,8 +192,14 @@ def test_cluster_row_is_removed_last(definition, world):
     assert prerequisites(plan, "forget_cluster a") == names - {"forget_cluster a"}
 
 
-def test_volumes_and_network_are_removed_after_their_members():
+def test_a_delete_erases_the_data_after_everything_else():
     plan = planned(plan_removal, "two hosts", "the panel inside")
+    others = {s.key for s in plan if s.kind not in {"remove_volume", "forget_cluster"}}
+    assert prerequisites(plan, "remove_volume etcd1@w1") == others
+
+
+def test_volumes_and_network_are_removed_after_their_members():
+    plan = planned(plan_create_rollback, "two hosts", "the panel inside")
     assert prerequisites(plan, "remove_volume etcd1@w1") == {"remove_member etcd1@w1"}
     assert prerequisites(plan, "remove_network a-net@w1") == {
         "remove_member etcd1@w1",

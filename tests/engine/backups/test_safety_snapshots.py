@@ -83,7 +83,8 @@ def test_a_failed_delete_keeps_the_data_of_removed_members(finish, world):
     world.refuse("member_copy", code="snapshot_refused")
     operation = request("delete")
     assert finish(operation).state == "rejected"
-    assert [s.kind for s in operation.steps.exclude(started_at=None)] == ["copy_first"]
+    begun = operation.steps.exclude(started_at=None)
+    assert [step.kind for step in begun] == ["check_removal", "copy_first"]
     assert Cluster.objects.get().old_data == old_data
 
 
