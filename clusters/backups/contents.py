@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
+from typing import BinaryIO
 
 from clusters.backups.bbolt import (
     DamagedDatabaseError,
@@ -20,6 +21,7 @@ from clusters.backups.bbolt import (
 )
 from clusters.backups.live_keys import LiveKeyCounter, TableFullError, count_passes
 from clusters.core.diagnose.raft_files import AppliedState
+from clusters.core.etcd.ids import as_hex
 from clusters.core.external.members import ExternalMember
 from clusters.core.protobuf import iter_fields
 
@@ -91,6 +93,15 @@ def _read_file_bucket(path: Path, name: bytes) -> _Entries:
             database = Database(data, meta)
             return _read_bucket(database, database.buckets(), name)
     return {}
+
+
+def read_marked_removed(file: BinaryIO) -> list[str]:
+    """Return the IDs of a snapshot's members that it also lists as removed."""
+    with map_file(file) as data, suppress(DamagedDatabaseError, ValueError):
+        if meta := newest_meta(data):
+            applied = read_applied_state(Database(data, meta))
+            return sorted(map(as_hex, applied.members & applied.removed))
+    return []
 
 
 def read_last_revision(path: Path) -> int:

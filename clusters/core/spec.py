@@ -189,7 +189,9 @@ class ClusterSpec:
     - `strangers`: IDs of manually added members to remove
     - `rounds`: the option sets that all members get in turn
     - `has_new_image`: the image changes, but not the release
-    - `former_version`: the release before an upgrade or downgrade
+    - `former_version`, `former_image`: the release before an upgrade or downgrade
+    - `saves_raft_snapshot`: the members that an upgrade first restarts on that release
+    - `checks_member_lists`: an upgrade first reads each member's stored member list
     - `raises_revision`: a restore bumps the revision far above the old one
     - `copies_first`: a SafetySnapshot value
     - `moves`: each member that moves, with the new member that succeeds it
@@ -225,6 +227,9 @@ class ClusterSpec:
     has_new_image: bool = False
     has_new_quota: bool = False
     former_version: str = ""
+    former_image: str = ""
+    saves_raft_snapshot: tuple[str, ...] = ()
+    checks_member_lists: bool = False
     raises_revision: bool = False
     # A restore first takes a snapshot of the volumes retained by the previous one.
     saves_earlier: bool = False
@@ -467,7 +472,8 @@ class ClusterSpec:
         values = asdict(self)
         newer = ("moves", "publishes", "waits_for_clients", "server_names")
         rolling = ("tls_rounds", "next_bind_address", "rebinds")
-        for name in (*newer, *rolling, "absent", "compares_log"):
+        upgrade = ("former_image", "saves_raft_snapshot", "checks_member_lists")
+        for name in (*newer, *rolling, *upgrade, "absent", "compares_log"):
             if not values[name]:
                 del values[name]
         if self.tls == NO_TLS:
@@ -499,6 +505,7 @@ class ClusterSpec:
             "old_data": tuple(OldData(**row) for row in stored.get("old_data", ())),
             "named": tuple(stored.get("named", ())),
             "absent": tuple(stored.get("absent", ())),
+            "saves_raft_snapshot": tuple(stored.get("saves_raft_snapshot", ())),
             "strangers": tuple(stored.get("strangers", ())),
             "rounds": tuple(stored.get("rounds", ())),
             "moves": tuple(map(tuple, stored.get("moves", ()))),

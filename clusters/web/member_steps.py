@@ -26,6 +26,10 @@ _SUMMARIES = (
     ({StepKind.LEAVE_CLUSTER}, _("Remove {name}")),
     ({StepKind.RESTORE_DATA}, _("Restore the data of {name}")),
     (
+        {StepKind.CREATE_FOR_RAFT_SNAPSHOT},
+        _("Restart {name} to save a Raft snapshot, then recreate it (data is kept)"),
+    ),
+    (
         {StepKind.REMOVE_MEMBER, StepKind.CREATE_MEMBER},
         _("Recreate {name} (data is kept)"),
     ),

@@ -83,6 +83,8 @@ CHANGE_BY_STEP = {
     StepKind.VERIFY_WRITES: "free_space",
     StepKind.COMMIT_OPTIONS: "configure",
     StepKind.COPY_FIRST: "upgrade",
+    StepKind.CHECK_MEMBER_LISTS: "upgrade_taken_over",
+    StepKind.CREATE_FOR_RAFT_SNAPSHOT: "upgrade_from_3_4",
     StepKind.COMMIT_VERSION: "upgrade",
     StepKind.PREPARE_DOWNGRADE: "downgrade",
     StepKind.STOP_MEMBER: "stop",
@@ -115,6 +117,7 @@ READ_ONLY_STEPS = {
     StepKind.CHECK_DISCOVERY,
     StepKind.CHECK_MEMBER,
     StepKind.CHECK_CHANGE,
+    StepKind.CHECK_MEMBER_LISTS,
     StepKind.CHECK_SPACE,
     StepKind.FORGET_MEMBER,
     StepKind.COMMIT_OPTIONS,
@@ -167,10 +170,20 @@ REPEATED_ON_RETRY = {
     StepKind.COMMIT_OPTIONS,
     StepKind.COMMIT_VERSION,
     StepKind.COPY_FIRST,
+    StepKind.CHECK_MEMBER_LISTS,
+    StepKind.CREATE_FOR_RAFT_SNAPSHOT,
     StepKind.PREPARE_DOWNGRADE,
     StepKind.TAKE_OFFLINE_SNAPSHOT,
 }
 OLD, NEWER, NEWEST = "3.4.45", "3.5.36", "3.6.17"
+VERSION_BY_STEP = {
+    StepKind.PREPARE_DOWNGRADE: NEWEST,
+    StepKind.CHECK_MEMBER_LISTS: NEWER,
+    StepKind.COMMIT_VERSION: NEWER,
+    StepKind.COPY_FIRST: NEWER,
+}
+# In their upgrade, each member restarts twice.
+RAFT_SNAPSHOT_STEPS = {StepKind.CHECK_MEMBER_LISTS, StepKind.CREATE_FOR_RAFT_SNAPSHOT}
 IMAGES = [f"quay.io/coreos/etcd:v{version}" for version in (OLD, NEWER, NEWEST)]
 DNS_IMAGE = "coredns/coredns:1.15.0"
 FOREIGN_NAME = "somebody"
@@ -262,9 +275,14 @@ class FailpointRuns:
         before = len(self.world.calls())
         with self._record_step_calls() as steps:
             assert self.finish(operation).state == "succeeded"
-        done = count_effects(self.world.calls()[before:], name)
-        assert max((done - self._planned_repeats()).values(), default=1) == 1
+        done = self._count(self.world.calls()[before:], name)
+        assert max((done - self._planned_repeats()).values(), default=1) == 1, done
         return name, steps, done, self.things_of(name)
+
+    def _count(self, calls, name):
+        if self.kind == StepKind.CHECK_MEMBER_LISTS:  # each attempt reads all members
+            calls = [call for call in calls if call["verb"] != "member_copy"]
+        return count_effects(calls, name)
 
     def _planned_repeats(self):
         """Return the calls that a clean run makes twice.
@@ -272,6 +290,10 @@ class FailpointRuns:
         A member that moves is removed for its new address, and again when it leaves.
         In a rotation, each gets its files while it runs, and again when it restarts.
         """
+        if self.kind in RAFT_SNAPSHOT_STEPS:
+            verbs = ("stop", "remove", "create", "start")
+            calls = ((f"{v}_instance", f"…-etcd{n}") for v in verbs for n in (1, 2, 3))
+            return Counter((*call, "done") for call in calls)
         if self.is_rotation:
             return Counter(("put_files", f"…-etcd{n}", "done") for n in (1, 2, 3))
         return Counter([("remove_instance", "…-etcd1", "done")] if self.is_move else [])
@@ -412,6 +434,10 @@ class FailpointRuns:
             third = int(queries.cluster_page(name).members[2].id, 16)
             self.world.raise_alarm(f"{name}-etcd1", third)
             return actions.change_members(ACTOR, name, ChangeRequest(kind=wanted))
+        if wanted == "upgrade_taken_over":  # its history is unknown
+            Operation.objects.filter(cluster__name=name).update(cluster=None)
+        if self.kind in RAFT_SNAPSHOT_STEPS:
+            wanted = "upgrade"
         if wanted == "finish_rotation":
             first = actions.change_members(ACTOR, name, ChangeRequest(kind="rotate_ca"))
             self._finish(first)
@@ -434,8 +460,8 @@ class FailpointRuns:
         if self.kind in DNS_STEPS:
             zone = DiscoveryRequest(domain=f"{name}.test")
             return {"version": NEWER, "bootstrap": "dns_srv", "discovery": zone}
-        if self.kind == StepKind.PREPARE_DOWNGRADE:
-            return {"version": NEWEST}
+        if self.kind in VERSION_BY_STEP:
+            return {"version": VERSION_BY_STEP[self.kind]}
         if self.is_move:
             return {"version": OLD, "size": 1}
         return {"version": OLD, "tls": self.is_rotation}
@@ -484,6 +510,10 @@ class FailpointRuns:
             sweep.check_clusters()
             self._finish(Operation.objects.get(kind="repair"))
             self._finish(self._move(operation.cluster_name))
+        elif self.kind == StepKind.CREATE_FOR_RAFT_SNAPSHOT:  # likewise
+            sweep.check_clusters()
+            self._finish(Operation.objects.get(kind="repair"))
+            self._finish(self._ask(operation.cluster_name, "upgrade"))
         elif (
             operation.cluster is not None and (self.kind, border) not in NO_RETRY_NEEDED
         ):
@@ -584,7 +614,7 @@ class FailpointRuns:
 
     def _check_succeeded(self, operation, calls):
         name = operation.cluster_name
-        done = count_effects(calls, name)
+        done = self._count(calls, name)
         if self.kind == StepKind.DEFRAGMENT:
             # etcd does not record a defragmentation, so an interrupted one is repeated.
             repeated = done - self.expected
@@ -610,7 +640,7 @@ class FailpointRuns:
         """
         name = operation.cluster_name
         assert operation.state == "errored"
-        done = count_effects(calls, name)
+        done = self._count(calls, name)
         often = max((done - self._planned_repeats()).values(), default=1)
         assert often == 1 or (often == 2 and self.kind in REPEATED_ON_RETRY), done
         is_there = operation.kind not in {"create", "delete"}

@@ -165,4 +165,4 @@ def test_the_query_count_is_constant(cluster):
     # Only a cluster that a spread could help, of 3 or more members, reads the hosts.
     small = builders.cluster_row("small", members=3, first_port=22_000)
     builders.record_observations(small)
-    assert count("shop") <= count("small") == count("large") <= 9
+    assert count("shop") <= count("small") == count("large") <= 10

@@ -124,6 +124,7 @@ class Manifest:
     `compaction_mark` is the file's own, if it is later than that of the hash.
     `after_writes` marks a scheduled one that followed the panel's own writes.
     `no_majority` means that no hash was that of most of the compared members.
+    `marked_removed` has the IDs of members that the file also lists as removed.
     `damaged` means that the file on the panel's disk no longer has its checksum.
     """
 
@@ -161,6 +162,7 @@ class Manifest:
     branch: BranchPosition = BranchPosition()
     after_writes: bool = False
     no_majority: bool = False
+    marked_removed: list[str] = field(default_factory=list)
     damaged: bool = False
     format: int = 1
 
@@ -210,6 +212,7 @@ class Manifest:
             "branch",
             "after_writes",
             "no_majority",
+            "marked_removed",
             "damaged",
         )
         return {name: v for name, v in values.items() if v or name not in optional}
@@ -284,6 +287,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     **dict.fromkeys(("cluster", "cluster_uuid"), lambda v: isinstance(v, str)),
     "taken_at": lambda v: isinstance(v, str) and _TIME.fullmatch(v) is not None,
     "members": lambda v: isinstance(v, dict),
+    "marked_removed": lambda v: v is None or isinstance(v, list),
     "pinned": lambda v: isinstance(v, bool),
     # Missing in manifests from before uploads were supported.
     "uploaded": lambda v: v is None or isinstance(v, bool),

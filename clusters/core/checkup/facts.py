@@ -35,6 +35,7 @@ class ClusterFacts:
     cluster is bound.
     `is_changing` means that an operation is changing the members.
     `is_stale` means that the last health check is too old to be trusted.
+    `marked_removed` are the members that the newest snapshot also lists as removed.
     `placement` is None if the members cannot be spread, or no spread could help.
     """
 
@@ -50,6 +51,7 @@ class ClusterFacts:
     is_changing: bool = False
     is_stale: bool = False
     members: tuple[MemberFacts, ...] = ()
+    marked_removed: tuple[str, ...] = ()
     endpoints: tuple[str, ...] = ()
     client_urls: tuple[str, ...] = ()
     peer_urls: tuple[str, ...] = ()

@@ -20,6 +20,7 @@ from clusters.core.etcd.releases import (
     get_advisories,
 )
 from clusters.core.etcd.topology import failures_survived, quorum
+from clusters.core.reconfiguration.wal_replay import advise_replacement, describe_marked
 from clusters.core.text import Text, say
 
 DATA_LOSS_ADVISORIES = frozenset(
@@ -104,6 +105,24 @@ def _unseen_members(facts: ClusterFacts) -> Results:
         yield Unchecked(
             say("The version of {names} is unknown.", names=", ".join(silent))
         )
+
+
+def check_marks(facts: ClusterFacts) -> Results:
+    names = facts.marked_removed
+    do = say(
+        "Before an upgrade to 3.6, remove each of them and add it again with an empty "
+        "data directory, one at a time. Keep at least 3 members."
+    )
+    if facts.is_managed:
+        do = advise_replacement(facts.name, facts.size, names)
+    yield Finding(
+        code=ItemCode.MARKED_REMOVED,
+        severity=Severity.WARNING,
+        text=say("etcd 3.6 would expel members"),
+        evidence=(describe_marked(names),),
+        remedies=(Remedy(text=do),),
+        subject=names,
+    )
 
 
 def check_placement(facts: ClusterFacts) -> Results:

@@ -20,6 +20,7 @@ class ItemCode(StrEnum):
     RELEASE_DATA_LOSS = "release_data_loss"
     RELEASE_UNSUPPORTED = "release_unsupported"
     MIXED_VERSIONS = "mixed_versions"
+    MARKED_REMOVED = "members_marked_removed"
     EVEN_SIZE = "even_size"
     SHARED_HOST = "shared_host"
     NO_COMPACTION = "no_compaction"

@@ -53,6 +53,7 @@ RULES = {
     ItemCode.MIXED_VERSIONS: Rule(
         say("Member versions"), membership.check_mixed_versions
     ),
+    ItemCode.MARKED_REMOVED: Rule(say("Stored member list"), membership.check_marks),
     ItemCode.EVEN_SIZE: Rule(say("Number of voters"), membership.check_size),
     ItemCode.SHARED_HOST: Rule(say("Placement of members"), membership.check_placement),
     ItemCode.NO_COMPACTION: Rule(say("Compaction"), storage.check_compaction),
@@ -124,6 +125,7 @@ def _applies(code: ItemCode, facts: ClusterFacts) -> bool:
         return has_tls and not facts.is_managed
     optional = {
         ItemCode.SHARED_HOST: facts.placement,
+        ItemCode.MARKED_REMOVED: facts.marked_removed or None,
         ItemCode.HOST_DISK: facts.disks or None,
         ItemCode.RECOVERY_DRILL: facts.backups.drills or None,
         ItemCode.MANY_LEASES: facts.load.leases,

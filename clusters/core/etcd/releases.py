@@ -1,7 +1,8 @@
 """Known etcd releases and their advisories.
 
-Sources: etcd's CHANGELOG files, its blog (security releases of 2026-07-23, end of 3.4
-on 2026-06-01), https://etcd.io/docs/v3.6/op-guide/versioning/.
+Sources: etcd's CHANGELOG files, its blog (security releases of 2026-10-22 and
+2026-11-17, end of 3.4 on 2026-06-01),
+https://etcd.io/docs/v3.6/op-guide/versioning/.
 """
 
 import re
@@ -51,6 +52,7 @@ class MinorRelease:
 
     newest: Version
     security_floor: Version | None
+    floor_source: str = ""
     end_of_life: str = ""
 
 
@@ -69,13 +71,26 @@ class Advisory:
         return self.first <= version <= self.last
 
 
+_OCTOBER = "https://etcd.io/blog/2026/oct-22-patch-release/"
+_NOVEMBER = "https://etcd.io/blog/2026/nov-17-patch-release/"
+
 MINOR_RELEASES: dict[tuple[int, int], MinorRelease] = {
     (3, 4): MinorRelease(
         newest=Version(3, 4, 45), security_floor=None, end_of_life="2026-06-01"
     ),
-    (3, 5): MinorRelease(newest=Version(3, 5, 36), security_floor=Version(3, 5, 33)),
-    (3, 6): MinorRelease(newest=Version(3, 6, 17), security_floor=Version(3, 6, 14)),
-    (3, 7): MinorRelease(newest=Version(3, 7, 4), security_floor=Version(3, 7, 1)),
+    (3, 5): MinorRelease(
+        newest=Version(3, 5, 36),
+        security_floor=Version(3, 5, 35),
+        floor_source=_OCTOBER,
+    ),
+    (3, 6): MinorRelease(
+        newest=Version(3, 6, 17),
+        security_floor=Version(3, 6, 17),
+        floor_source=_NOVEMBER,
+    ),
+    (3, 7): MinorRelease(
+        newest=Version(3, 7, 4), security_floor=Version(3, 7, 4), floor_source=_NOVEMBER
+    ),
 }
 
 NEWEST = max(minor_release.newest for minor_release in MINOR_RELEASES.values())
@@ -181,7 +196,7 @@ def _support_advisories(version: Version) -> tuple[Advisory, ...]:
                     version=str(version),
                     floor=str(minor_release.security_floor),
                 ),
-                source="https://etcd.io/blog/2026/july-23-patch-release/",
+                source=minor_release.floor_source,
             ),
         )
     return ()

@@ -93,6 +93,7 @@ _OTHER_MEMBER_STEPS = frozenset(
     {
         StepKind.AWAIT_PROXY,
         StepKind.CHECK_MEMBER,
+        StepKind.CREATE_FOR_RAFT_SNAPSHOT,
         StepKind.CREATE_MEMBER,
         StepKind.CREATE_VOLUME,
         StepKind.HAND_OVER,

@@ -158,6 +158,12 @@ STEPS: dict[str, StepRules] = {
         timeout_seconds=_COPY,
         is_preparation=True,
     ),
+    StepKind.CHECK_MEMBER_LISTS: StepRules(
+        say("Check the stored member lists of {name}"),
+        _CHECKS,
+        timeout_seconds=_COPY,
+        is_preparation=True,
+    ),
     StepKind.CREATE_VOLUME: StepRules(
         say("Create storage for {name}"), STORAGE, needs=(*_CHECKED, *_PULLED)
     ),
@@ -283,6 +289,9 @@ STEPS: dict[str, StepRules] = {
         _MEMBERS,
         needs=(*_CHECKED, *_PULLED, *_every(StepKind.PREPARE_RESTORE)),
         timeout_seconds=_COPY,
+    ),
+    StepKind.CREATE_FOR_RAFT_SNAPSHOT: StepRules(
+        say("Create {name} on its current version"), _MEMBERS
     ),
     StepKind.CREATE_MEMBER: StepRules(
         say("Create {name}"),

@@ -16,7 +16,7 @@ from clusters.core.plan.order import in_sequence
 from clusters.core.plan.recreate import recreate_rollback_steps, recreate_steps
 from clusters.core.plan.snapshots import safety_snapshot_steps, with_safety_snapshot
 from clusters.core.reconfiguration.upgrades import with_version
-from clusters.core.spec import ClusterSpec
+from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 
 
@@ -27,7 +27,13 @@ def with_requested_version(
     version = request.get("version_then", spec.version)
     target = with_version(spec, version, request.get("image_then", ""))
     target = with_safety_snapshot(with_target_members(target, request), request)
-    return replace(target, former_version=spec.version)
+    return replace(
+        target,
+        former_version=spec.version,
+        former_image=spec.image,
+        saves_raft_snapshot=tuple(request.get("saves_raft_snapshot", ())),
+        checks_member_lists=request.get("checks_member_lists", False),
+    )
 
 
 def plan_upgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
@@ -76,13 +82,41 @@ def _preparation_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator
     yield quorum_check(spec)
     for host in spec.hosts:
         yield from image_steps(spec, host, observed)
+        if spec.saves_raft_snapshot:
+            cause = say("the members first restart on this version")
+            yield Step(
+                kind=StepKind.PULL_IMAGE,
+                target=spec.former_version,
+                host=host,
+                cause=cause,
+            )
     yield from safety_snapshot_steps(spec)
+    if spec.checks_member_lists:
+        cause = say("etcd 3.6 expels members that are marked as removed")
+        yield Step(kind=StepKind.CHECK_MEMBER_LISTS, target=spec.name, cause=cause)
 
 
 def _member_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     cause = say("switching to etcd {version}", version=spec.version)
     for member in spec.about:
-        yield from recreate_steps(spec, member, observed, cause)
+        steps = tuple(recreate_steps(spec, member, observed, cause))
+        if member.name in spec.saves_raft_snapshot:
+            yield from _raft_snapshot_steps(spec, member, observed)
+            again = recreate_steps(spec, member, None, cause)
+            steps = tuple(step for step in again if step.kind != StepKind.HAND_OVER)
+        yield from steps
+
+
+def _raft_snapshot_steps(
+    spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
+) -> Iterator[Step]:
+    """Yield an extra restart; `clusters.core.reconfiguration.wal_replay` says why."""
+    cause = say("saves a Raft snapshot, so that no entry of etcd 3.4 is replayed")
+    for step in recreate_steps(spec, member, observed, cause):
+        if step.kind == StepKind.CREATE_MEMBER:
+            yield replace(step, kind=StepKind.CREATE_FOR_RAFT_SNAPSHOT)
+        elif step.kind != StepKind.SET_RESTART_POLICY:
+            yield step
 
 
 def _commit_step(spec: ClusterSpec) -> Step:

@@ -290,6 +290,16 @@ def host_release_problems(
         yield _problem("version_missing", text)
 
 
+def without_missing_patch(
+    current: Version, hops: list[str], candidates: Iterable[HostCandidate]
+) -> list[str]:
+    """Leave out a first hop that etcd does not require, if a host cannot get it."""
+    second = Version.parse(hops[1]) if hops[1:] else None
+    if second is None or any(upgrade_path_problems(current, second)):
+        return hops
+    return hops[1:] if any(host_release_problems(candidates, hops[0])) else hops
+
+
 def upgrade_path_problems(current: Version, target: Version) -> Iterator[Problem]:
     """Require one minor version at a time, starting from a compatible patch."""
     if target.major_minor == current.major_minor:

@@ -52,6 +52,7 @@ from clusters.engine.steps import (
     tls_changes,
     versions,
     volumes,
+    wal_replay,
     writes,
 )
 from clusters.engine.steps.base import StepHandler
@@ -118,6 +119,8 @@ HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.IMPORT_KEYS: import_keys.ImportKeys(),
     StepKind.COMMIT_OPTIONS: change_checks.CommitOptions(),
     StepKind.PREPARE_DOWNGRADE: versions.PrepareDowngrade(),
+    StepKind.CHECK_MEMBER_LISTS: wal_replay.CheckMemberLists(),
+    StepKind.CREATE_FOR_RAFT_SNAPSHOT: wal_replay.CreateForRaftSnapshot(),
     StepKind.COMMIT_VERSION: versions.CommitVersion(),
     StepKind.UNSET_RESTART_POLICY: members.UnsetRestartPolicy(),
     StepKind.REMOVE_UNKNOWN_MEMBER: membership.RemoveUnknownMember(),

@@ -14,6 +14,7 @@ from clusters.core.reconfiguration.options import quota_problems
 from clusters.core.reconfiguration.upgrades import upgrade_path_problems
 from clusters.core.spec import BootstrapMode, ClusterSpec, MemberSpec
 from clusters.core.text import say
+from clusters.engine.auth.errors import get_auth_error
 from clusters.engine.job import Job
 from clusters.engine.preflight import check_new_members
 from clusters.engine.preflight.bind_address import check_bind_address, close_probes
@@ -121,11 +122,30 @@ def _check_version_change(
         yield Finding(
             code="alarm_raised", level=FindingLevel.BLOCK, text=text, advice=advice
         )
+    if len(spec.voters) > 1 and not down:
+        yield from _check_credentials(spec, reports)
     target = Version.parse(spec.version)
     running = [v for report in reports.values() if (v := Version.parse(report.version))]
     if target is not None and running and min(running) < target:
         for found in upgrade_path_problems(min(running), target):
             yield Finding(code=found.code, level=FindingLevel.BLOCK, text=found.text)
+
+
+def _check_credentials(
+    spec: ClusterSpec, reports: Mapping[str, MemberReport]
+) -> Iterator[Finding]:
+    """Check them first: the leader needs them to hand over, and its turn is last."""
+    errors = (get_auth_error(spec, report) for report in reports.values())
+    error = next(filter(None, errors), None)
+    if isinstance(error, Unavailable):
+        raise error
+    if error:
+        yield Finding(
+            code=error.code,
+            level=FindingLevel.BLOCK,
+            text=error.text,
+            advice=error.advice,
+        )
 
 
 def _check_hosts(job: Job, joining: list[MemberSpec]) -> Iterator[Finding]:

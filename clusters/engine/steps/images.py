@@ -4,6 +4,7 @@ from clusters.core.etcd.images import full_reference
 from clusters.core.observed import ObservedImage
 from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.plan.discovery import DNS_IMAGE
+from clusters.core.reconfiguration.wal_replay import former_release
 from clusters.core.text import say
 from clusters.engine.health.host_trial import complete_trial
 from clusters.engine.job import Job
@@ -12,12 +13,18 @@ from clusters.engine.steps.base import StepHandler
 
 def get_image_reference(job: Job) -> str:
     """Return the image or etcd version to pull on this step's host."""
-    if not job.spec.capabilities.images:
-        return job.spec.version
+    spec = former_release(job.spec) if _is_for_former_release(job) else job.spec
+    if not spec.capabilities.images:
+        return spec.version
     if job.step.target == DNS_IMAGE:
         return job.backends.discovery_context.dns_image
     repository = job.backends.repositories[job.step.host]
-    return full_reference(job.spec.image, repository, job.spec.version)
+    return full_reference(spec.image, repository, spec.version)
+
+
+def _is_for_former_release(job: Job) -> bool:
+    spec = job.spec
+    return bool(spec.saves_raft_snapshot) and job.step.target == spec.former_version
 
 
 class PullImage(StepHandler):
@@ -35,7 +42,7 @@ class PullImage(StepHandler):
                 reference=observed.reference,
                 pinned=observed.pinned,
             ),
-            result={"pinned": observed.pinned},
+            result={} if _is_for_former_release(job) else {"pinned": observed.pinned},
         )
 
     def apply(self, job: Job, observed: ObservedImage | None) -> None:

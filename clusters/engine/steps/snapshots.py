@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from itertools import chain
 from pathlib import Path
 
-from clusters.backups.contents import read_last_revision
+from clusters.backups.contents import read_last_revision, read_marked_removed
 from clusters.core.backups.change_log import GapReason, get_etcd_id, get_reason
 from clusters.core.backups.manifest import (
     BranchPosition,
@@ -329,6 +329,8 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
             manifest = _with_hashes(job, manifest, hashes_future.result())
             manifest = _with_other_revisions(job, manifest, observed.reports)
             manifest = external.with_authentication(manifest, file)
+            with file.open("rb") as data:
+                manifest = replace(manifest, marked_removed=read_marked_removed(data))
             return _with_last_revision(client, manifest, file)
 
         stream = _report_progress(job, chain([first], chunks), report.db_size)

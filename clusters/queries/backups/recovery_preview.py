@@ -18,6 +18,7 @@ from clusters.core.clock import format_time
 from clusters.core.errors import Problem, field_error
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.addresses import ADDRESS_CHANGED
+from clusters.core.health.diagnosis import PERMANENT_CAUSES
 from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.host_verdict import undecided_host_problem
 from clusters.core.health.lost_data import DATA_REMOVED
@@ -180,8 +181,9 @@ def preview_recovery(
     needed = quorum(len(members))
     startable = [
         m
-        for m in members
+        for row, m in zip(voters, members, strict=True)
         if m.has_data
+        and _read_facts(row).get("cause") not in PERMANENT_CAUSES
         and m.is_host_usable
         and not relocation.new_bind_address
         and (m.answers or m.name not in relocation.new_addresses)
@@ -434,9 +436,13 @@ def _machine(host: Host, spec: ClusterSpec) -> str:
     return host.advertise_address or urlsplit(host.address).hostname or ""
 
 
-def _survivor(row: Member, own_hosts: ClusterHosts) -> SurvivorView:
+def _read_facts(row: Member) -> MemberHealthFacts:
     observation = getattr(row, "observation", None)
-    facts: MemberHealthFacts = observation.member_facts if observation else {}
+    return observation.member_facts if observation else {}
+
+
+def _survivor(row: Member, own_hosts: ClusterHosts) -> SurvivorView:
+    observation, facts = getattr(row, "observation", None), _read_facts(row)
     is_damaged = facts.get("cause") == "data_damaged"
     answers = bool(facts.get("id"))
     # A member whose files were deleted can give its data only while it answers.

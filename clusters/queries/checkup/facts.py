@@ -24,6 +24,7 @@ from clusters.queries.advice.space import current_space_facts, may_be_short
 from clusters.queries.cluster_rows import active_operations, fresh_facts, observed_facts
 from clusters.queries.hosts.placement import load_placement
 from clusters.queries.members.rows import member_rows
+from clusters.queries.members.wal_replay import find_marked_members
 
 _NO_QUOTA = -1
 
@@ -59,6 +60,7 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
         space=space,
         load=replace(load, stored=space.analysis.leases),
         members=_members(cluster, spec),
+        marked_removed=find_marked_members(cluster),
         backups=replace(backups, offsite=load_offsite(backups)),
         disks=tuple(load_disks([cluster]).values()),
         archives=_archives(places),

@@ -82,12 +82,13 @@ from clusters.queries.members.validation import (
     adoptable_members,
     target_version,
 )
+from clusters.queries.members.wal_replay import build_replay_request
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
 from clusters.queries.provisioning.supplied_ca import added_name_problems
 from clusters.queries.tls.delivery import unknown_ca_warnings
 
 _EMPTY_REQUEST: Mapping[str, Any] = {"members": (), "strangers": (), "again": ()}
-_NOT_IN_FINGERPRINT = {"wait_for_clients", "absent"}
+_NOT_IN_FINGERPRINT = {"wait_for_clients", "absent", "checks_member_lists"}
 _MEMBERSHIP_KINDS = {
     OperationKind.ADD,
     OperationKind.REMOVE,
@@ -453,10 +454,12 @@ def _build_request(
             "container_then": {name: getattr(settings, name) for name in SETTINGS},
         }
     if context.change_request.kind in _RELEASE_KINDS:
-        target_fields = {
+        target_fields: dict[str, Any] = {
             "version_then": target_version(context),
             "image_then": context.change_request.image,
         }
+        if context.change_request.kind == OperationKind.UPGRADE:
+            target_fields |= build_replay_request(context.spec, target_version(context))
         members = get_rollout_order(context.spec, context.observed)
         return (), {
             **_EMPTY_REQUEST,

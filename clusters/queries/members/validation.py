@@ -35,11 +35,13 @@ from clusters.core.reconfiguration.upgrades import (
     host_release_problems,
     upgrade_problems,
 )
+from clusters.core.reconfiguration.wal_replay import is_step_to, marked_problem
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.core.tls.stage_validation import mixed_release_problems
 from clusters.core.tls.stages import Stage
 from clusters.models.operation import OperationKind
+from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.members.bind_address import validate_bind_address
 from clusters.queries.members.change_requests import ChangeContext
 from clusters.queries.members.moves import validate_move
@@ -49,6 +51,7 @@ from clusters.queries.members.stop_start import (
     validate_cluster_stop,
 )
 from clusters.queries.members.tls_changes import validate_stage
+from clusters.queries.members.wal_replay import find_marked_members
 
 
 def adoptable_members(context: ChangeContext) -> tuple[MemberSpec, ...]:
@@ -161,6 +164,10 @@ def _validate_upgrade(context: ChangeContext) -> Iterator[Problem]:
     )
     if context.has_authentication:
         yield from authentication_problems(context.spec.version, goal)
+    if is_step_to("3.6", context.spec.version, goal) and (
+        marked := find_marked_members(find_cluster(context.spec.name))
+    ):
+        yield marked_problem(context.spec, marked)
     yield from _validate_release_change(context, goal)
 
 

@@ -296,7 +296,10 @@ class _Planner:
             )
             self._refuse("version", "version_older", text)
             return []
-        return [hop.version for hop in upgrades.find_upgrade_path(current, target)]
+        hops = [hop.version for hop in upgrades.find_upgrade_path(current, target)]
+        if self._spec.capabilities.images:
+            return hops
+        return upgrades.without_missing_patch(current, hops, self._get_hosts())
 
     def _plan_members(self) -> None:
         size, hosts = (

@@ -117,7 +117,11 @@ def history(*readings):
 
 
 def test_a_sound_cluster_passes_every_rule():
-    skipped = {ItemCode.PEER_CERTIFICATE, ItemCode.RECOVERY_DRILL}
+    skipped = {
+        ItemCode.PEER_CERTIFICATE,
+        ItemCode.RECOVERY_DRILL,
+        ItemCode.MARKED_REMOVED,
+    }
     managed = tuple(code for code in ItemCode if code not in skipped)
     disks = (DiskFacts("docker", free=2**39, size=2**40),)
     result = checkup(placement=PlacementFacts(), disks=disks, compacts=True)
@@ -148,7 +152,7 @@ def test_a_new_loopback_cluster_gets_only_suggestions():
         ("3.5.22", "warning", "warning"),
         ("3.5.23", None, "warning"),
         ("3.6.0-rc.1", "warning", "warning"),
-        ("3.6.14", None, None),
+        ("3.6.17", None, None),
     ],
 )
 def test_releases(version, data_loss, unsupported):

@@ -115,11 +115,12 @@ def test_newest_release():
         ),
         ("3.5.6", ["learner_promotion_lost", "release_below_security_floor"]),
         ("3.5.20", ["release_below_security_floor"]),
-        ("3.5.33", []),
-        ("3.6.13", ["release_below_security_floor"]),
-        ("3.6.14", []),
-        ("3.7.0", ["release_below_security_floor"]),
-        ("3.7.1", []),
+        ("3.5.34", ["release_below_security_floor"]),
+        ("3.5.35", []),
+        ("3.6.16", ["release_below_security_floor"]),
+        ("3.6.17", []),
+        ("3.7.3", ["release_below_security_floor"]),
+        ("3.7.4", []),
         ("3.9.0", []),
     ],
 )
@@ -140,7 +141,7 @@ def test_no_other_release_must_be_accepted():
 
 def test_the_advice_names_the_numbers():
     (below,) = get_advisories(Version(3, 6, 13))
-    assert str(below.text) == "etcd 3.6.13 lacks security fixes. Use 3.6.14 or newer."
+    assert str(below.text) == "etcd 3.6.13 lacks security fixes. Use 3.6.17 or newer."
     (old,) = get_advisories(Version(3, 4, 45))
     assert "3.4 has received no fixes since 2026-06-01" in str(old.text)
 

@@ -155,6 +155,16 @@ def upgrade_with_v2_keys(bench, later: int):
     return bench.start(flags).ends().captured_log()
 
 
+@scene("v2_requests_left", ("3.6",))
+def data_that_answered_health_on_3_4(bench, stores):
+    flags = bench.static()
+    old = bench.start(flags | {"logger": "zap"}, line="3.4").wait_for_log(READY)
+    http_request(f"{flags['advertise_client_urls']}/health", method="GET")
+    old.stop()
+    bench.start(flags, line="3.5").wait_for_log('"to":"3.5"').stop()
+    return bench.start(flags).ends().captured_log()
+
+
 @scene("v2_content_left", ("3.6",))
 def data_with_keys_of_v2_in_its_log(bench, stores):
     return upgrade_with_v2_keys(bench, later=0)

@@ -56,6 +56,8 @@ def line(level="fatal", **fields):
             "member_was_removed",
         ),
         ("detected disallowed custom content in v2store", "v2_content_left"),
+        ('detected disallowed v2 WAL for stage {"method": "PUT"}', "v2_content_left"),
+        ('detected disallowed v2 WAL for stage {"method": "QGET"}', "v2_requests_left"),
         ("membership: too many learner members in cluster", "too_many_learners"),
         ("invalid downgrade; server version is lower", "version_too_old"),
         ('version "3.7.0" is not supported', "version_too_old"),

@@ -5,7 +5,7 @@ import pytest
 from clusters import actions, queries
 from clusters.engine.health import full_check
 from clusters.engine.operations import transitions
-from clusters.engine.steps import versions
+from clusters.engine.steps import snapshots, versions, wal_replay
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
@@ -181,3 +181,61 @@ def test_single_member_upgrade_warns_of_downtime(begin, change):
 def test_option_unknown_to_the_target_version_is_rejected(begin, change):
     begin(NEW, options={"max_learners": 2})
     assert get_rejection_codes("downgrade", version=OLD) == ["option_invalid"]
+
+
+def planned_kinds(version):
+    change = queries.member_change("a", ChangeRequest(kind="upgrade", version=version))
+    return [step.kind for step in change.steps]
+
+
+def test_members_that_ran_3_4_first_restart_on_their_release(begin, change, world):
+    begin("3.4.45")
+    for release in (OLD, NEW):
+        assert "check_member_lists" not in planned_kinds(release)
+        before = len(world.calls())
+        assert change("upgrade", version=release).state == "succeeded"
+        names = created(world, before)
+        assert (names[::2], len(names)) == (names[1::2], 6)
+        assert_healthy(3)
+    assert "create_for_raft_snapshot" not in planned_kinds(NEWEST)
+    assert Cluster.objects.get().options == {}
+
+
+def test_members_that_began_on_3_5_restart_once(begin):
+    begin()
+    assert not {"create_for_raft_snapshot", "check_member_lists"} & {
+        *planned_kinds(NEW)
+    }
+
+
+def test_failed_first_restart_is_rolled_back(begin, change, world):
+    begin("3.4.45")
+    world.die_on_start("a-etcd3", ["it died"])
+    assert change("upgrade", version=OLD).state == "failed"
+    assert current_versions() == ("3.4.45", {"3.4.45"})
+    assert_healthy(3)
+    assert queries.cluster_page("a").drift == ()
+
+
+def test_marked_member_blocks_3_6_until_it_is_replaced(
+    begin, change, finish, world, monkeypatch
+):
+    begin("3.4.45")
+    change("upgrade", version=OLD)
+    earlier = Operation.objects.get(kind="upgrade")
+    del earlier.request["saves_raft_snapshot"]  # as an earlier release stored it
+    earlier.save(update_fields=["request"])
+    marks = [queries.cluster_page("a").members[1].id]
+    for module in (snapshots, wal_replay):
+        monkeypatch.setattr(module, "read_marked_removed", lambda _file: marks)
+    before = len(world.calls())
+    done = change("upgrade", version=NEW)
+    assert (done.state, done.code) == ("rejected", "members_marked_removed")
+    assert "member replace a etcd2" in done.advice
+    assert created(world, before) == []
+    assert get_rejection_codes("upgrade", version=NEW) == ["members_marked_removed"]
+    replacement = actions.replace_member(
+        ACTOR, "a", "etcd2", accept=["member_not_lost"]
+    )
+    assert finish(replacement).state == "succeeded"
+    assert change("upgrade", version=NEW).state == "succeeded"

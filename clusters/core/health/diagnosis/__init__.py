@@ -39,6 +39,7 @@ PERMANENT_CAUSES = frozenset(
         "member_was_removed",
         "version_too_old",
         "v2_content_left",
+        "v2_requests_left",
     }
 )
 

@@ -189,9 +189,21 @@ CAUSES = (
         say("Start the member with the cluster's version."),
     ),
     Cause(
+        "v2_requests_left",
+        r"disallowed v2 WAL for stage.*method\W+QGET",
+        say(
+            "The WAL contains v2 read requests, which etcd 3.6 cannot replay. etcd 3.4 "
+            "wrote one for each request to /health. They are not keys."
+        ),
+        say(
+            "Start each member once on etcd 3.5 with --snapshot-count=1, then upgrade "
+            "again. For a cluster that the panel manages, the next upgrade does that."
+        ),
+    ),
+    Cause(
         "v2_content_left",
         r"illegal v2store content|disallowed custom content in v2store"
-        r"|disallowed v2 WAL for stage",
+        r"|disallowed v2 WAL for stage.*method\W",
         say(
             "The data contains keys of the v2 API, which etcd 3.6 and later do not "
             "support."
