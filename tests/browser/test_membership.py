@@ -8,6 +8,8 @@ from playwright.sync_api import expect
 from tests import dependencies
 from tests.browser.conftest import Tab
 from tests.browser.test_end_to_end import PanelAddress, log_in, wait_for_success
+from tests.discovery_services.stores import v3_store
+from tests.ports import free_port
 from tests.scenarios.discovery_setup import (
     SLOW,
     build_delayed_etcd,
@@ -133,6 +135,16 @@ def test_members_are_found_in_the_panels_name_server(tab, setup, name, tmp_path)
     setup.driven.succeeded(setup.driven.delete(name))
 
 
+def test_member_without_an_address_is_not_found_in_dns(tab, setup, name, tmp_path):
+    body = setup.body("dns_srv", "local", name, version=version("3.6"))
+    setup.servers.records.pop()
+    page = watch(tab, setup, "/clusters/", body)
+    expect(page.locator("#operation[data-state=rejected]")).to_be_visible()
+    expect(column(page, "in_dns")).to_have_text(["yes", "yes", "no"])
+    expect(note(page, "etcd3")).to_contain_text("has no A record for etcd3")
+    page.screenshot(path=tmp_path / "dns-missing.png")
+
+
 def test_member_that_never_registers_is_named_in_the_result(
     tab, setup, name, late, tmp_path
 ):
@@ -142,11 +154,31 @@ def test_member_that_never_registers_is_named_in_the_result(
     expect(column(page, "registered")).to_have_text(["yes", "yes", "no"])
     expect(note(page, SLOW)).to_contain_text("It does not answer.")
     expect(note(page, SLOW)).to_contain_text("Rollback: Stopped, Data removed")
-    expect(note(page, "etcd1")).to_contain_text("Registered members: 2 of 3.")
+    expect(note(page, "etcd1")).to_have_text("Rollback: Stopped, Data removed")
     expect(page.get_by_text("Error code: discovery_timeout")).to_be_visible()
     page.screenshot(path=tmp_path / "never-registers.png", full_page=True)
     page.set_viewport_size({"width": 390, "height": 844})
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+
+
+def test_members_that_cannot_reach_the_store_say_so(tab, setup, name, tmp_path):
+    with v3_store() as store:
+        closed = f"http://127.0.0.1:{free_port()}"
+        urls = {"member_url": closed, "panel_url": store.url}
+        wanted = {"name": f"{name}-store", "protocol": "v3", **urls}
+        assert setup.driven.ask("POST", "/discovery/stores/", wanted)[0] == 201
+        discovery = {"store": wanted["name"]}
+        body = setup.body(
+            "discovery_v3", "local", name, version=version("3.7"), discovery=discovery
+        )
+        page = watch(tab, setup, "/clusters/", body)
+        expect(note(page, "etcd1")).to_contain_text("discovery store")
+        expect(column(page, "registered")).to_have_text(["waiting"] * 3)
+        page.screenshot(path=tmp_path / "store-unreachable.png")
+        operation = page.url.split("/")[-2]
+        setup.driven.ask("POST", f"/operations/{operation}/cancel/")
+        expect(page.locator("#operation[data-state=cancelled]")).to_be_visible()
+        expect(column(page, "registered")).to_have_text(["no"] * 3)
 
 
 def test_rows_follow_a_resize_and_an_upgrade(tab, setup, name, late, tmp_path):

@@ -234,7 +234,9 @@ def _explain(name: str, steps: Sequence[StepStatus]) -> tuple[Text, Text]:
 
 
 def _blames_missing(step: StepStatus) -> bool:
-    """Return whether a step failed for all members that it did not confirm."""
+    """Return whether a step's message explains all members that it did not confirm."""
+    if step.observed.get("is_incomplete"):
+        return True
     has_looked = "confirmed" in step.observed and not step.observed.get("problems")
     return step.state == "failed" and has_looked
 

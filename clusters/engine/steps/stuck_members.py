@@ -20,17 +20,20 @@ def record_stuck_members(job: Job, waiting: Mapping[str, MemberReport]) -> None:
         known = job.observed.get("problems", {})
         job.record({"problems": {n: known[n] for n in waiting if n in known}})
         return
-    problems = {name: _diagnose(job, name, report) for name, report in waiting.items()}
+    found = {name: _diagnose(job, name, report) for name, report in waiting.items()}
+    problems = {name: problem for name, problem in found.items() if problem}
     job.record({"problems": problems, "diagnosed_at": job.waited})
 
 
-def _diagnose(job: Job, name: str, report: MemberReport) -> dict[str, Any]:
+def _diagnose(job: Job, name: str, report: MemberReport) -> dict[str, Any] | None:
     member = job.spec.member(name)
     driver = job.backends.drivers[member.host]
     try:
         found = explain_log(driver.log_tail(job.spec.instance(member), LINES_TO_READ))
     except BackendError as error:
         return build_problem(error.text, error.advice)
+    if found and found.code == "discovery_waiting":
+        return None  # it has registered, and the rows show whom it waits for
     if found:
         return build_problem(found.cause, found.advice)
     if report.reachable:
