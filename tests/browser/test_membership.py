@@ -172,7 +172,7 @@ def test_members_that_cannot_reach_the_store_say_so(tab, setup, name, tmp_path):
             "discovery_v3", "local", name, version=version("3.7"), discovery=discovery
         )
         page = watch(tab, setup, "/clusters/", body)
-        expect(note(page, "etcd1")).to_contain_text("discovery store")
+        expect(note(page, "etcd1")).to_contain_text("The member keeps trying.")
         expect(column(page, "registered")).to_have_text(["waiting"] * 3)
         page.screenshot(path=tmp_path / "store-unreachable.png")
         operation = page.url.split("/")[-2]

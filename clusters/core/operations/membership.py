@@ -6,7 +6,6 @@ if its step observed it, so the result never changes after the operation has end
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
 from enum import StrEnum
 
 from clusters.core.operations.observations import StepObservation
@@ -39,7 +38,7 @@ class MilestoneState(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StepStatus:
-    """A step as the journal has it. `state` is that of its record."""
+    """A step as the journal has it, with Unix times."""
 
     kind: str
     target: str
@@ -47,8 +46,8 @@ class StepStatus:
     rollback: bool = False
     message: Text = NOTHING
     observed: StepObservation = field(default_factory=StepObservation)
-    started_at: datetime | None = None
-    finished_at: datetime | None = None
+    started_at: float | None = None
+    finished_at: float | None = None
 
     @property
     def is_done(self) -> bool:

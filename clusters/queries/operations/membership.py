@@ -140,6 +140,6 @@ def _status(operation: Operation, record: StepRecord) -> StepStatus:
         rollback=record.rollback,
         message=Text(current_template(message.template), message.params),
         observed=record.observed,
-        started_at=record.started_at,
-        finished_at=record.finished_at,
+        started_at=record.started_at.timestamp() if record.started_at else None,
+        finished_at=record.finished_at.timestamp() if record.finished_at else None,
     )

@@ -1,7 +1,5 @@
 """Members' milestones, leader and versions, derived from steps."""
 
-from datetime import UTC, datetime, timedelta
-
 import pytest
 
 from clusters.core.discovery.dns import ObservedZone, Zone, ZoneMember, server_records
@@ -18,8 +16,7 @@ LED_BY_A = {"leader": "a", "spare": 1, "versions": dict.fromkeys(ROLES, "3.5.1")
 def derive(*steps, roles=ROLES):
     """Derive rows from (kind, target, state, other fields), one second apart."""
     built = []
-    for number, (kind, target, state, *more) in enumerate(steps):
-        at = datetime(2026, 1, 1, tzinfo=UTC) + timedelta(seconds=number)
+    for at, (kind, target, state, *more) in enumerate(steps, 1):
         built.append(
             StepStatus(
                 kind=kind,
