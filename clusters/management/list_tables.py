@@ -86,7 +86,9 @@ def _cluster_row(cluster: ClusterRow) -> tuple[str, ...]:
         cluster.name,
         translate_code(get_state_word(cluster.verdict)),
         f"{serving}/{cluster.size}",
-        " ".join([_problem(cluster), *(w.what for w in cluster.warnings)]).strip(),
+        " ".join(
+            dict.fromkeys([_problem(cluster), *(w.what for w in cluster.warnings)])
+        ).strip(),
     )
 
 

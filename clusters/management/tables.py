@@ -8,6 +8,7 @@ from django.utils.translation import gettext as _
 
 from clusters.queries import MemberRow
 from clusters.queries.codes import translate_code
+from clusters.queries.members.rows import STOPPED_BY_USER
 from clusters.queries.operations.membership import MemberProgressRow, membership_cells
 
 GAP = "  "
@@ -96,7 +97,9 @@ def _member_row(member: MemberRow) -> tuple[str, ...]:
     return (
         member.name,
         f"{member.id}?" if member.id_is_predicted else member.id,
-        translate_code(member.label),
+        translate_code(
+            member.condition if member.label == STOPPED_BY_USER else member.label
+        ),
         role,
         f"{member.host} ({member.zone})" if member.zone else member.host or "-",
         member.endpoint or "-",

@@ -239,13 +239,25 @@ def _verify_one(schedules: QuerySet[SnapshotSchedule]) -> int:
         newest = local.filter(cluster_uuid=str(row.cluster.pk)).first()
         if newest is None or not _may_try(row.cluster, OperationKind.PROVE, now):
             continue
-        request = _build_verification_request(row.cluster, newest)
+        request = (
+            None
+            if _can_wait(row.cluster, newest)
+            else _build_verification_request(row.cluster, newest)
+        )
         if request is None:
             continue
         reason = say("The last test restore was more than a day ago.")
         if start_operation(row.cluster, OperationKind.PROVE, request, reason):
             return 1
     return 0
+
+
+def _can_wait(cluster: Cluster, newest: Snapshot) -> bool:
+    """A stopped cluster's data does not change, and its machines may be off."""
+    unusable = Observation.objects.filter(
+        host__members__cluster=cluster, status="unusable"
+    )
+    return is_stopped(cluster) and (newest.proven_at is not None or unusable.exists())
 
 
 def _build_verification_request(

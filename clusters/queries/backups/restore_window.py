@@ -18,6 +18,7 @@ from clusters.core.backups.restore_window import Range, RestoreWindow
 from clusters.core.text import Text
 from clusters.models import ChangeRecorder, ChangeSegment
 from clusters.models.change_log import load_window
+from clusters.models.stopped import find_saved_clusters
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate, translate_stored
 
@@ -109,7 +110,8 @@ def restore_window(name: str) -> RestoreWindowView:
         for gap in window.gaps
     )
     problems = [translate(text) for text in _describe_damage(window)]
-    problems.append(translate_stored(recorder.reason) if recorder else "")
+    if recorder and not find_saved_clusters([recorder.schedule.cluster]):
+        problems.append(translate_stored(recorder.reason))
     return RestoreWindowView(
         continuous=recorder is not None,
         problem=" ".join(problems).strip(),

@@ -204,7 +204,8 @@ def last_verification(cluster_uuid: str) -> VerificationView | None:
         taken_at=row.taken_at,
         proven_at=row.proven_at,
         seconds=max(int(row.manifest["proof"]["seconds"]), 1),
-        is_old=is_old(row.taken_at),
+        is_old=is_old(row.taken_at)
+        and not Cluster.objects.filter(final_snapshot=row.key).exists(),
     )
 
 

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from clusters.core.advice.evidence import Evidence
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.checkup.results import ItemCode
 from clusters.core.checkup.rules import RULES, Checkup, run_checkup
 from clusters.core.cluster_finding import (
@@ -11,8 +12,10 @@ from clusters.core.cluster_finding import (
     Severity,
 )
 from clusters.core.errors import NotFoundError
-from clusters.core.text import Text, say
+from clusters.core.health.stopped import IS_STOPPED
+from clusters.core.text import NOTHING, Text, say
 from clusters.models import CheckupDismissal, CheckupEvidence
+from clusters.models.stopped import is_stopped
 from clusters.queries.advice.isolation import NOT_JUDGED, isolated
 from clusters.queries.advice.views import RemedyView, finding_view
 from clusters.queries.checkup.facts import find_archive_risk, load_facts
@@ -98,6 +101,7 @@ def checkup_report(name: str) -> CheckupReport:
         lambda _: [run_checkup(load_facts(cluster, Evidence.from_json(values)))],
         [cluster],
     ) or [Checkup({}, dict.fromkeys(RULES, NOT_JUDGED.text), (), {})]
+    stopped = IS_STOPPED if is_stopped(cluster) else NOTHING
     dismissals = {one.code: one for one in cluster.checkup_dismissals.all()}
     return CheckupReport(
         items=tuple(
@@ -105,7 +109,7 @@ def checkup_report(name: str) -> CheckupReport:
             for code, item in checkup.items.items()
         ),
         unchecked=tuple(
-            _rule_result(code, translate(reason))
+            _rule_result(code, translate(join_sentences(reason, stopped)))
             for code, reason in checkup.unchecked.items()
         ),
         passed=tuple(

@@ -23,7 +23,7 @@ from clusters.queries.texts import translate, translate_evidence
 
 # The exit code that shells and Docker report after SIGKILL.
 _SIGKILL_EXIT_CODE = 137
-HUNG, DAMAGED, STOPPED_BY_USER = "hung", "damaged", "stopped_by_user"
+HUNG, DAMAGED, STOPPED_BY_USER = "hung", "damaged", "stopped_on_request"
 _LABELS_BY_CAUSE = {FROZEN: HUNG, "data_damaged": DAMAGED, "stopped": STOPPED_BY_USER}
 
 

@@ -193,7 +193,8 @@ def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionFiel
 
 
 def _takes_snapshot(plan: ActionPlan) -> bool:
-    return any(step.kind == StepKind.COPY_FIRST for step in plan.steps)
+    kinds = {StepKind.COPY_FIRST, StepKind.SAVE_BEFORE_STOP}
+    return any(step.kind in kinds for step in plan.steps)
 
 
 def _changes_nothing(plan: ActionPlan) -> bool:
