@@ -24,6 +24,8 @@ class ProvisioningCommand(OperationStartCommand):
     def print_success(self, progress: OperationProgress) -> None:
         page = queries.cluster_page(progress.cluster)
         self.print_line(f"{page.name}: {progress.explanation}")
+        if progress.kind == OperationKind.STOP_CLUSTER:
+            return
         if progress.kind != OperationKind.BIND:  # whose result says it
             self.print_line(page.reachability)
         for line in (*finish_lines(page), *member_table(page.members)):
