@@ -298,6 +298,9 @@ STEP_DEFINITIONS = (
         3,
     ),
     StepDefinition(
+        authentication.password, needs=(lambda w: w.has_authentication,), weight=0
+    ),
+    StepDefinition(
         authentication.failing_snapshot,
         "delete upgrade resize",
         (*HEALTHY, tls_is(OFF), lambda w: w.has_authentication),

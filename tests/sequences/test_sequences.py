@@ -114,14 +114,15 @@ RUNS = {
     "stop and start": Run(
         host="processes",
         tls=True,
-        sequence="record stop:2 stop-cluster+kill-worker@70 stay-stopped:24 reboot "
-        "kill-worker snapshot start-cluster+kill-worker@50 stop-cluster restore:7 "
-        "stop-cluster delete stop-cluster",
+        sequence="password record stop:2 stop-cluster+kill-worker@70 stay-stopped:24 "
+        "reboot kill-worker snapshot start-cluster+kill-worker@50 stop-cluster "
+        "restore:8 stop-cluster delete stop-cluster",
     ),
     "stop and start on Docker": Run(
         host="docker",
+        tls=True,
         checks_choices=False,
-        sequence="auth:on stop-cluster reboot start-cluster stop-cluster restore:2",
+        sequence="password stop-cluster reboot start-cluster stop-cluster restore:2",
     ),
     "power loss": Run(
         host="processes", tls=True, checks_choices=False, sequence="power-loss"
@@ -174,7 +175,7 @@ ON_MACHINES = {
             host=host,
             tls=True,
             checks_choices=False,
-            sequence="stop-cluster reboot-machine:1 stay-stopped:24 reboot "
+            sequence="password stop-cluster reboot-machine:1 stay-stopped:24 reboot "
             "start-cluster",
         )
         for host in ("machines", "engines")

@@ -56,7 +56,6 @@ class World:
         self.quota = self.first_quota = 0
         self.is_full = False
         self.is_stopped = False  # as a whole, by the step `stop-cluster`
-        self.alerts_before_stop: set[object] = set()
         self.has_authentication = False
         self.has_destination = self.has_key_copies = False
         self.tls = OFF

@@ -32,7 +32,7 @@ def account_for_stop(
 ) -> tuple[HealthSummary, list[Finding]]:
     """Return the summary and more warnings, for a check that began at that time."""
     if not spec.is_stopped:
-        is_down = not all(member.serves for member in members)
+        is_down = not any(member.serves for member in members)
         if is_down and (what := _describe_change(spec, began_at)):
             return HealthSummary(state=ClusterState.STOPPED, what=what), []
         return summary, []

@@ -371,6 +371,17 @@ def test_members_that_a_user_stopped_raise_nothing(alerts):
     assert active_alerts() == []
 
 
+def test_stopping_a_cluster_ends_the_alert_about_its_outage(alerts):
+    cluster = checked_cluster()
+    check(cluster, STOPPED, STOPPED, ANSWERING)
+    assert alerts.lasting(5) == [("firing", "no_quorum", "a")]
+    Member.objects.update(stopped_at=timezone.now())
+    check(cluster, STOPPED, STOPPED, STOPPED)
+    Observation.objects.filter(cluster=cluster).update(status="stopped")
+    assert [event[1:] for event in alerts.after()] == [("no_quorum", "a")]
+    assert (active_alerts(), alerts.lasting(600)) == ([], [])
+
+
 def test_lost_quorum_advises_starting_what_a_user_stopped(alerts):
     cluster = checked_cluster()
     Member.objects.filter(name="etcd1").update(stopped_at=timezone.now())

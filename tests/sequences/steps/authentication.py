@@ -30,8 +30,12 @@ def auth(world: World, state: str) -> None:
 
 def set_login(world: World) -> None:
     """Give the panel root's password. With TLS it must do without."""
-    if world.tls != OFF:
-        return
+    if world.tls == OFF:
+        password(world, "")
+
+
+def password(world: World, _: str) -> None:
+    """Give the panel root's password, also with TLS."""
     body = {"user": USER, "password": PASSWORD}
     world.rest.run("PUT", world.path("login/"), body).require_success()
 

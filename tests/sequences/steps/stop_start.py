@@ -5,10 +5,11 @@ from datetime import timedelta
 
 from tests.sequences import interruptions
 from tests.sequences.backdating import MEMBER_CERTIFICATES, SNAPSHOTS, backdate
-from tests.sequences.failures import GuaranteeError, SequenceError
+from tests.sequences.failures import GuaranteeError
 from tests.sequences.world import World
 from tests.up.panels import until
 
+_OUTAGES = {"no_quorum", "cluster_unreachable", "member_down"}
 _OVERDUE = {"backup_overdue", "change_log_lag", "drill_overdue"}
 
 
@@ -50,14 +51,15 @@ def check_stopped(world: World) -> None:
         return _OVERDUE & {w["code"] for w in world.rest.get(world.path())["warnings"]}
 
     until(lambda: not find_overdue(), explain=lambda: f"overdue: {find_overdue()}")
-    alerts = world.rest.get("/alerts/?state=firing&limit=100")["results"]
-    outages = {"no_quorum", "cluster_unreachable", "member_down", "backup_overdue"}
-    own = {row["id"]: row for row in alerts if world.name in row["clusters"]}
-    if world.step.name == "stop-cluster":  # an earlier fault's alert is resolving
-        world.alerts_before_stop = set(own)
-    for pk in own.keys() - world.alerts_before_stop:
-        if own[pk]["rule"] in outages:
-            raise SequenceError(f"the stopped cluster raised {own[pk]}")
+
+    def find_alerts() -> list[object]:
+        rows = world.rest.get("/alerts/?state=firing&limit=100")["results"]
+        return [
+            r for r in rows if world.name in r["clusters"] and r["rule"] in _OUTAGES
+        ]
+
+    # The stop ends the alerts of an earlier fault.
+    until(lambda: not find_alerts(), explain=lambda: f"it is stopped: {find_alerts()}")
 
 
 def _accepts_connections(address: str) -> bool:

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from clusters.core.alerts.conditions import (
     Absence,
+    AlertKey,
     Condition,
     join_sentences,
     list_names,
@@ -13,6 +14,7 @@ from clusters.core.alerts.rules import RuleName
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.health.stopped import IS_STOPPED
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.models.observation import STALE_AFTER
 from clusters.queries.advice.isolation import isolated
@@ -63,6 +65,7 @@ def find_outages(context: Context) -> None:
     for cluster in clusters:
         if cluster.is_busy or cluster.state == ClusterState.STOPPED:
             context.findings.mark(Absence.SUPPRESSED, cluster.scope, *_CLUSTER_RULES)
+            _end_outage_if_stopped(context, cluster)
         elif not cluster.is_fresh:
             context.findings.mark(Absence.UNKNOWN, cluster.scope, *_CLUSTER_RULES)
             if not hosts.accounts_for_cluster(cluster):
@@ -70,6 +73,19 @@ def find_outages(context: Context) -> None:
         else:
             _report_cluster(context, cluster, hosts)
     _report_unchecked(context, unchecked)
+
+
+def _end_outage_if_stopped(context: Context, cluster: ObservedCluster) -> None:
+    """End the alerts from before a stop. Data that was at risk still is."""
+    is_stopped = cluster.state == ClusterState.STOPPED
+    if not (is_stopped and all(voter.is_stopped for voter in cluster.voters)):
+        return
+    details = [(RuleName.MEMBER_DOWN, voter.name) for voter in cluster.voters]
+    details += ((r, c) for c, r in ISSUE_RULES.items() if r != RuleName.DATA_AT_RISK)
+    keys = [AlertKey(rule, cluster.scope) for rule in _AVAILABILITY_RULES]
+    keys += (AlertKey(rule, f"{cluster.scope}/{detail}") for rule, detail in details)
+    for key in keys:
+        context.findings.end(key, IS_STOPPED)
 
 
 def _report_cluster(
