@@ -81,6 +81,21 @@ def test_the_page_names_what_uses_the_cluster_and_detaches_it(
     app.restart(timeout=1)
 
 
+def test_a_stopped_cluster_is_deleted_with_its_data_in_a_snapshot(driven, name):  # noqa: F811
+    stop = ("--confirm", name, "--accept", "breaks_quorum", "--wait")
+    driven.manage("stop_cluster", name, *stop)
+    driven.manage("protect_cluster", name)
+    assert driven.ask("DELETE", f"/clusters/{name}/?confirm={name}")[0] == 409
+    driven.manage("protect_cluster", name, "--off")
+
+    printed = driven.manage(
+        "delete_cluster", name, "--confirm", name, "--snapshot", "--wait"
+    )
+
+    final = printed.rpartition("Its final snapshot is ")[2].removesuffix(".")
+    assert driven.get(f"/snapshots/{final}/")["keys"] == 1
+
+
 def test_a_mount_during_the_delete_costs_no_data(engine, driven, add_container, name):  # noqa: F811
     add_container("job", network=f"{name}-net")  # stopped, so it needs no consent
     events = engine.events(decode=True, filters={"event": "kill", "type": "container"})

@@ -228,6 +228,8 @@ def test_volume_in_use_cannot_be_removed(site, member):
     with pytest.raises(BackendError) as refusal:
         site.driver.remove_volume(site.spec.volume(member))
     assert refusal.value.code == "volume_in_use"
+    (user,) = site.driver.find_volume_users(site.spec.volume(member))
+    assert (user.name, user.cluster) == (site.spec.instance(member), site.spec.name)
     assert site.driver.find_volume(site.spec.volume(member)) is not None
 
 

@@ -77,8 +77,9 @@ def describe_attached(name: str, attached: Sequence[Dependent]) -> Text:
         name=name,
         names=format_names(one.name for one in attached),
     )
-    stopped = [one.name for one in attached if not one.is_running]
-    return join_sentences(text, describe_stranded(stopped))
+    if any(one.is_running for one in attached):
+        return text
+    return join_sentences(text, describe_stranded([one.name for one in attached]))
 
 
 def describe_stranded(names: Sequence[str]) -> Text:

@@ -3,7 +3,7 @@
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.plan import StepKind
 from clusters.core.provisioning.dependents import describe_stranded, format_names
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, say, with_details
 from clusters.models import Operation, StepRecord
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState, find_final_snapshot
@@ -71,8 +71,10 @@ def _describe_network(row: Operation) -> Text:
         text = say("Detached from its network: {names}.", names=format_names(detached))
         parts.insert(0, text)
     if sharing:
-        names = format_names(sharing)
-        parts.append(
-            say("Its network is kept for the members of {names}.", names=names)
+        detailed = say(
+            "Its network is kept for the members of {names}.",
+            names=format_names(sharing),
         )
+        public = say("Its network is kept for the members of another cluster.")
+        parts.append(with_details(public, detailed))
     return join_sentences(*parts)
