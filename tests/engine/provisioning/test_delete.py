@@ -125,7 +125,7 @@ def test_the_network_is_kept_for_another_cluster(
 
     done = remove(accept=CONSENT)
 
-    assert done.explanation.endswith("Its network is kept for the members of b.")
+    assert done.explanation.endswith("kept for the members of another cluster.")
     assert world.things()["networks"] == ["a-net"]
     assert not world.counts()["disconnect_instance", "b-other"]
 
