@@ -63,6 +63,7 @@ class Policy(Enum):
     MANAGE_USERS = AccessLevel.MANAGE_USERS, TokenScope.REFUSED
     MANAGE_NOTIFICATIONS = AccessLevel.MANAGE_NOTIFICATIONS, TokenScope.REFUSED
     APPROVE_KEYS = AccessLevel.APPROVE_KEYS, TokenScope.REFUSED
+    EXPORT_CA_KEYS = AccessLevel.EXPORT_CA_KEYS, TokenScope.REFUSED, True
     APPROVE_ARCHIVES = AccessLevel.APPROVE_ARCHIVES, TokenScope.REFUSED
 
     def __init__(

@@ -24,6 +24,7 @@ from clusters.actions.migration.requests import (
 )
 from clusters.actions.operations.cancellation import UNFINISHED_STATES, find_operation
 from clusters.actions.policy import Policy, action
+from clusters.actions.provisioning.hand_over import hand_over_cluster
 from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
 from clusters.actions.submission import (
     Actor,
@@ -140,17 +141,27 @@ def _resubmit(
             confirm=_get_confirmation(old),
         )
     if old.rules.removes:
-        _require_no_export(old)
-        wanted = snapshot and bool(old.request.get("copies_first"))
-        return delete_cluster(
-            actor,
-            cluster.name,
-            confirm=cluster.name,
-            snapshot=wanted,
-            skip_unreachable="skip_unreachable" in old.request,
-            accept=old.request.get("accept", ()),
-        )
+        return _remove_again(actor, old, snapshot=snapshot)
     return _repeat(actor, kind, old, cluster)
+
+
+def _remove_again(actor: Actor, old: Operation, *, snapshot: bool) -> Operation:
+    """Repeat a delete or a disconnect. A hand-over must never become a delete."""
+    name, wanted = old.cluster_name, snapshot and bool(old.request.get("copies_first"))
+    accept = old.request.get("accept", ())
+    if old.is_hand_over:
+        return hand_over_cluster(
+            actor, name, confirm=name, snapshot=wanted, accept=accept
+        )
+    _require_no_export(old)
+    return delete_cluster(
+        actor,
+        name,
+        confirm=name,
+        snapshot=wanted,
+        skip_unreachable="skip_unreachable" in old.request,
+        accept=accept,
+    )
 
 
 def _repeat(

@@ -97,6 +97,7 @@ class AccessLevel(StrEnum):
     MANAGE_USERS = "manage_users"
     MANAGE_NOTIFICATIONS = "manage_notifications"
     APPROVE_KEYS = "approve_keys"
+    EXPORT_CA_KEYS = "export_ca_keys"
     APPROVE_ARCHIVES = "approve_archives"
     USE_MACHINE_IDENTITY = "use_machine_identity"
 
@@ -124,6 +125,7 @@ _ADMIN_LEVELS = {
     AccessLevel.APPROVE_KEYS: say(
         "Only an admin can approve or change a destination for CA keys."
     ),
+    AccessLevel.EXPORT_CA_KEYS: say("Only an admin can export CA keys."),
     AccessLevel.APPROVE_ARCHIVES: say(
         "Only an admin can approve or change a destination for panel archives."
     ),

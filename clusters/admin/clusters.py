@@ -155,6 +155,7 @@ class ClusterAdmin(ActionModelAdmin):
         "delete_clusters",
         "protect",
         "unprotect",
+        page_link("cluster_disconnect", _("Disconnect…"), permissions=["delete"]),
         "create_again",
         "take_hands_off",
         "put_hands_on",

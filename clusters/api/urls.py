@@ -30,6 +30,7 @@ from clusters.api.views import (
     credentials,
     destination_repair,
     destinations,
+    disconnect,
     discovery,
     drain,
     drills,
@@ -85,6 +86,7 @@ _ROUTES = [
     *_under(
         "clusters/<str:name>/",
         ("adopt/", clusters.Adopt, "adopt_members"),
+        ("disconnect/", disconnect.Disconnect, "disconnect_cluster"),
         ("take-over/", cluster_takeover.TakeOverCluster, "take_over_cluster"),
         ("protection/", clusters.Protection, "protection"),
         ("accept-id/", clusters.AcceptId, "accept_id"),

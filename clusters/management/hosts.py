@@ -111,7 +111,8 @@ def print_host(command: PanelCommand, args: Namespace, host: HostPage) -> None:
     if args.json:
         command.print_json(host_json(host))
         return
-    facts = [(label, value) for label, value in _list_facts(host) if value]
+    handed_over = (_("Clusters that were handed over"), ", ".join(host.handed_over))
+    facts = [row for row in (*_list_facts(host), handed_over) if row[1]]
     tables = (*_list_members(host), *_list_foreign(host), *_list_orphans(host))
     for line in (*format_table(facts), *tables):
         command.print_line(line)

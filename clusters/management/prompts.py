@@ -48,7 +48,7 @@ def with_accepted_warnings(
                 raise
             for problem in error.problems:
                 command.print_error(f"{problem.field}: {translate(problem.text)}")
-            if not _prompt_yes_no(command, question or _("Create it anyway? [y/N] ")):
+            if not prompt_yes_no(command, question or _("Create it anyway? [y/N] ")):
                 sys.exit(ExitCode.BAD_INPUT)
             accepted += tuple(problem.code for problem in error.problems)
 
@@ -106,5 +106,5 @@ def is_interactive(command: PanelCommand) -> bool:
     )
 
 
-def _prompt_yes_no(command: PanelCommand, question: str) -> bool:
+def prompt_yes_no(command: PanelCommand, question: str) -> bool:
     return command.ask(question).lower() in {"y", "yes"}

@@ -21,6 +21,7 @@ from clusters.models.drill import DrillResult, DrillState
 from clusters.models.dropped_authority import DroppedAuthority
 from clusters.models.event import Event
 from clusters.models.external import ExternalCluster
+from clusters.models.handed_over import HandedOverCluster
 from clusters.models.host import Host
 from clusters.models.installation import Installation
 from clusters.models.key_copy import KeyCopy
@@ -73,6 +74,7 @@ __all__ = [
     "DroppedAuthority",
     "Event",
     "ExternalCluster",
+    "HandedOverCluster",
     "Heartbeat",
     "Host",
     "Installation",

@@ -265,6 +265,10 @@ class Operation(models.Model):
         return self.variant in {"cut-over", "proof"}
 
     @property
+    def is_hand_over(self) -> bool:
+        return self.variant == "hand-over"
+
+    @property
     def is_drill(self) -> bool:
         return self.variant == DRILL
 

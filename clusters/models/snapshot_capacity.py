@@ -14,6 +14,7 @@ from clusters.core.backups.retention import (
 )
 from clusters.core.plan import StepKind
 from clusters.models.cluster import Cluster
+from clusters.models.handed_over import get_handed_over_uuids
 from clusters.models.operation import (
     ACTIVE_STATES,
     Operation,
@@ -127,6 +128,7 @@ def get_deleted_clusters() -> set[str]:
     disconnected one, even if a managed cluster of its name was deleted since.
     """
     alive = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
+    alive |= get_handed_over_uuids()
     deletes = Operation.objects.filter(
         kind=OperationKind.DELETE, state=OperationState.SUCCEEDED
     )

@@ -1,7 +1,7 @@
 """The refusal of changes to a cluster that another panel has taken over."""
 
 from clusters.core.errors import ConflictError
-from clusters.core.takeover.records import CAUSE, CODE, advice_for
+from clusters.core.takeover.records import CODE, advice_for, cause_for
 from clusters.models.cluster import Cluster
 from clusters.models.compiled import compiled_once
 
@@ -18,4 +18,5 @@ def find_new_manager(name: str) -> str:
 def require_not_taken_over(name: str) -> None:
     """Raise ConflictError if another panel manages the cluster now."""
     if manager := find_new_manager(name):
-        raise ConflictError(CAUSE, code=CODE, advice=advice_for(name, manager))
+        advice = advice_for(name, manager)
+        raise ConflictError(cause_for(manager), code=CODE, advice=advice)

@@ -36,7 +36,7 @@ _BY_COMMAND = {
     "cluster connect": CommandPage("cluster_connect", say("Add an existing cluster")),
     "cluster create": CommandPage("cluster_create", say("Create cluster")),
     "cluster delete": CommandPage("cluster_delete", say("Delete…")),
-    "cluster disconnect": CommandPage("cluster_delete", say("Disconnect…")),
+    "cluster disconnect": CommandPage("cluster_disconnect", say("Disconnect…")),
     "cluster repair-commands": CommandPage(
         "cluster_repair_commands", say("Repair commands")
     ),

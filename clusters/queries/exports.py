@@ -7,7 +7,7 @@ from textwrap import wrap
 from clusters.core.compose.exporter import compose_up_command, export_compose
 from clusters.core.discovery.dns import build_zone, client_records, zone_lines
 from clusters.core.errors import NotFoundError, Problem, SpecError
-from clusters.core.exports.shell import export_commands
+from clusters.core.exports.shell import export_commands, last_command
 from clusters.core.exports.standalone import describe_machine
 from clusters.core.exports.systemd import export_units
 from clusters.core.exports.tls_files import script_name, tls_notice
@@ -48,6 +48,8 @@ class Export:
     keeps_data: bool = True
     hosts: Mapping[str, str] = field(default_factory=dict)
     key_scripts: tuple[str, ...] = ()
+    # The exported members replace the panel's, which can then be handed over.
+    ends_with_hand_over: bool = False
 
     @property
     def files_with_hosts(self) -> list[tuple[str, str, str]]:
@@ -92,6 +94,7 @@ def export_cluster(name: str, format_name: str) -> Export:
         keeps_data=spec.capabilities.containers
         or (spec.capabilities.units and format_name != "compose"),
         hosts=hosts,
+        ends_with_hand_over=format_name != "zone" and not spec.capabilities.local,
         key_scripts=tuple(script_name(spec, host) for host in spec.hosts)
         if spec.has_certificates and format_name != "zone"
         else (),
@@ -109,39 +112,49 @@ def _get_target_hosts(spec: ClusterSpec, format_name: str) -> tuple[str, ...]:
 
 def _compose(spec: ClusterSpec, repository: str, host: str) -> _Files:
     file = f"compose.{host}.yml" if host else ""
-    comments = _comments(spec, compose_up_command(spec, file))
+    where = []
     if host:
-        where = say("Run this file on {host}.", host=describe_machine(spec, host))
-        comments = (*comments, translate(where))
+        text = say("Run this file on {host}.", host=describe_machine(spec, host))
+        where.append(translate(text))
+    comments = _comments(spec, compose_up_command(spec, file), where)
     document = export_compose(spec, repository=repository, host=host)
     return ((file or "compose.yml", dump_compose(document, comments)),)
 
 
-def _comments(spec: ClusterSpec, command: str) -> tuple[str, ...]:
-    """Return the header comment: title, start command and preparation steps."""
+def _comments(spec: ClusterSpec, command: str, where: list[str]) -> tuple[str, ...]:
+    """Return the header comment: title, start command, and the other steps."""
     title = say(
         "The cluster {name}, etcd {version}. It runs without the panel:",
         name=spec.name,
         version=spec.version,
     )
-    before = (
-        say(
-            "First pause automatic repair for this cluster, then stop the panel's own "
-            "containers. Existing volumes of these names are reused with their data; "
-            "without them the cluster starts without data, with the same cluster ID."
-        )
-        if spec.capabilities.containers
-        else say(
-            "It starts empty: the processes keep their data in folders, not in "
-            "volumes. Both use the same ports: first pause automatic repair for this "
-            "cluster, then stop the processes."
-        )
+    data = say(
+        "Existing volumes of these names are reused with their data; without them the "
+        "cluster starts without data, with the same cluster ID."
     )
+    if not spec.capabilities.containers:
+        data = say(
+            "It starts empty: the processes keep their data in folders, not in volumes."
+        )
+    stop = say("First stop the panel's members, which use the same ports:")
+    last = say(
+        "Once the members serve, have the panel let go. Do not delete the cluster "
+        "there, which deletes its data."
+    )
+    if spec.capabilities.local:
+        last = say(
+            "To keep the data, export a clone on a Docker or systemd host instead:"
+        )
     return (
         translate(title),
         f"  {command}",
-        *wrap(translate(before), _COLUMNS),
+        *where,
+        translate(stop),
+        f"  etcdpanel cluster stop {spec.name}",
+        *wrap(translate(data), _COLUMNS),
         *tls_notice(spec, "compose"),
+        *wrap(translate(last), _COLUMNS),
+        f"  {last_command(spec)}",
     )
 
 

@@ -5,8 +5,9 @@ from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
 from clusters import queries
-from clusters.actions.tls.key_export import export_keys
+from clusters.actions.tls.key_export import export_ca_keys, export_keys
 from clusters.queries.exports import DEFINITION, FORMATS, export_cluster
+from clusters.queries.tls.ca_keys import CA_KEYS
 from clusters.web.responses import get_actor, handle_panel_errors
 
 
@@ -25,8 +26,11 @@ def show(request: HttpRequest, name: str, form: str) -> HttpResponse:
 @require_safe
 @handle_panel_errors
 def download(request: HttpRequest, name: str, form: str, file: str) -> HttpResponse:
-    """Download one file of an export, or one of its key scripts."""
-    exported = export_cluster(name, form)
+    """Download one file of an export, one of its key scripts, or a CA with its key."""
+    if form == CA_KEYS:
+        exported = export_ca_keys(get_actor(request), name)
+    else:
+        exported = export_cluster(name, form)
     if file in exported.key_scripts:
         exported = export_keys(get_actor(request), name, form)
     text = dict(exported.files).get(file)

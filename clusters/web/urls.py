@@ -38,6 +38,7 @@ from clusters.web.clusters import (
     tabs,
 )
 from clusters.web.clusters import takeover as cluster_takeover
+from clusters.web.clusters.hand_over import hand_over
 from clusters.web.compose import import_cluster
 from clusters.web.discovery import create_store, stores, tokens
 from clusters.web.external import connection
@@ -123,6 +124,7 @@ urlpatterns = [
         name="export_file",
     ),
     path("clusters/<slug:name>/delete/", cluster_changes.delete, name="cluster_delete"),
+    path("clusters/<slug:name>/disconnect/", hand_over, name="cluster_disconnect"),
     path(
         "clusters/<slug:name>/protection/",
         cluster_changes.set_protected,

@@ -19,6 +19,7 @@ from django.db import OperationalError, connection, connections
 from django.db.models.functions import Now
 
 from clusters import actions, queries
+from clusters.actions.provisioning.hand_over import hand_over_cluster
 from clusters.core.plan import StepKind
 from clusters.core.request import DiscoveryRequest
 from clusters.engine import failpoints, sweep
@@ -89,6 +90,7 @@ CHANGE_BY_STEP = {
     StepKind.PREPARE_DOWNGRADE: "downgrade",
     StepKind.STOP_MEMBER: "stop",
     StepKind.MOVE_LEADER: "lead",
+    StepKind.RECORD_HAND_OVER: "hand_over",
     StepKind.AWAIT_CLIENTS: "move",
     StepKind.COMMIT_ADDRESS: "move",
     StepKind.UPDATE_PEER_URL: "move",
@@ -391,6 +393,8 @@ class FailpointRuns:
         assert self.finish(led).state == "succeeded"
         if wanted == "snapshot":
             return actions.take_snapshot(ACTOR, name)
+        if wanted == "hand_over":
+            return hand_over_cluster(ACTOR, name, confirm=name, accept=[wanted])
         if wanted == "recover":
             for member in ("etcd1", "etcd2"):
                 self.world.remove(f"{name}-{member}")

@@ -11,6 +11,7 @@ from tests.routes.rows import (  # isort: skip
 COMPOSE_FILE = "services: {etcd1: {image: quay.io/coreos/etcd:v3.6.17}}"
 _IMPORT = {"compose": COMPOSE_FILE, "name": "b"}
 _CONNECT = {"endpoints": "http://127.0.0.1:9", "intent": "save"}
+_HAND_OVER = {"confirm": "a", "accept": ["hand_over"]}
 _WINDOW = {"start": "1:00", "end": "2:00"}
 
 row = section(CLUSTER_PAGE, external=External.NOT_MANAGED)
@@ -36,6 +37,7 @@ row("auto-defragment/",
     form(OPERATOR, "cluster.auto_defragment", {"accept": "disk_space_unknown"}))
 row("protection/", post(OPERATOR, "cluster.protect", {"protected": "on"}))
 row("delete/", form(OPERATOR, "cluster.delete"))
+row("disconnect/", form(OPERATOR, "cluster.disconnect", _HAND_OVER))
 row("take-over/", form(ADMIN, "cluster.take_over", {"confirm": "a"}),
     external=External.NO_CLUSTER)
 row("accept-id/", post(OPERATOR, "cluster.accept_id", prepare=given.other_id))
@@ -58,6 +60,8 @@ row("", get(VIEWER),
         external=External.NOT_MANAGED),
     delete(OPERATOR, "cluster.delete", query="?confirm=a"))
 row("protection/", put(OPERATOR, "cluster.protect", {"protected": True}))
+row("disconnect/", get(VIEWER, external=External.NOT_MANAGED),
+    post(OPERATOR, "cluster.disconnect", _HAND_OVER))
 row("take-over/", post(ADMIN, "cluster.take_over", {"confirm": "a"}),
     token=Token.REFUSED, external=External.NO_CLUSTER)
 row("accept-id/", post(OPERATOR, "cluster.accept_id", prepare=given.other_id))

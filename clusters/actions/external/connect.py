@@ -58,7 +58,7 @@ def examine_external_cluster(
     """
     authorize(actor)
     settings = _authorize_and_parse(actor, request, needs_name=False)
-    taken = name_problems(request.name) if request.name else ()
+    taken = name_problems(request.name, has_members=True) if request.name else ()
     if problems := [*taken, *settings_problems(settings)]:
         raise SpecError(problems)
     found = examine_by_worker(settings)
@@ -161,7 +161,7 @@ def _submit(
 
 
 def _problems(name: str, settings: ConnectionSettings) -> Iterator[Problem]:
-    if taken := name_problems(name):
+    if taken := name_problems(name, has_members=True):
         require_idle(name)
         yield from taken
     yield from settings_problems(settings)

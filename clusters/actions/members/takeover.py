@@ -30,6 +30,7 @@ from clusters.core.takeover.survey import Survey, refusal
 from clusters.core.text import quote, say
 from clusters.models import (
     Cluster,
+    HandedOverCluster,
     Host,
     Installation,
     KeyCopy,
@@ -42,7 +43,7 @@ from clusters.models import (
 from clusters.models.credential_test import CredentialTestState
 from clusters.models.key_backups import install_backup, saved_backups
 from clusters.models.unused_authorities import delete_unused_authorities
-from clusters.queries.provisioning.names import is_taken
+from clusters.queries.provisioning.names import name_problems
 
 # For a worker to begin; `ask_worker` then waits for its result.
 MAX_WAIT_SECONDS = 15.0
@@ -116,7 +117,7 @@ def _require_free_name(name: str) -> None:
     if own is not None and own.is_managed:
         text = say("This panel already manages a cluster named {name}.", name=name)
         raise refusal("name_taken", text)
-    if is_taken(name):
+    if name_problems(name, has_members=True):
         text = say(
             "This panel already has a cluster or a discovery store named {name}, and a "
             "takeover cannot rename one. If it is the same cluster, disconnect it "
@@ -151,6 +152,11 @@ def _save(actor: Actor, found: Survey) -> Cluster:
     _require_free_name(spec.name)
     if conflicts := list(_find_port_conflicts(spec)):
         raise SpecError(conflicts)
+    reserved = HandedOverCluster.objects.filter(
+        name=spec.name, installation=found.installation
+    )
+    epoch = max([found.epoch, *(row.epoch for row in reserved)])
+    reserved.delete()
     is_own = found.installation == Installation.mark()
     cluster = Cluster.objects.create(
         id=_find_former_uuid(found) or uuid.uuid4(),
@@ -161,7 +167,7 @@ def _save(actor: Actor, found: Survey) -> Cluster:
         token=spec.token,
         ticket=spec.ticket.as_json() if spec.ticket.domain else {},
         installation="" if is_own else found.installation,
-        epoch=max(epoch_at(now.timestamp()), found.epoch + 1),
+        epoch=max(epoch_at(now.timestamp()), epoch + 1),
         adopted={"creators": found.creators},
         created_by=actor.user,
     )

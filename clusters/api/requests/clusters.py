@@ -22,6 +22,8 @@ from clusters.api.requests.base import (
     PageQuery,
     choice_parameter,
     flag_parameter,
+    optional_flag,
+    optional_list,
     optional_text,
     text_parameter,
 )
@@ -203,6 +205,21 @@ class DeleteQuery(StrictSerializer):
 
     def validate_accept(self, codes: str) -> list[str]:
         return codes.replace(",", " ").split()
+
+
+class DisconnectBody(StrictSerializer):
+    """Confirmation and options for disconnecting a cluster."""
+
+    confirm = optional_text("The cluster's name again. Required.", max_length=100)
+    generation = StrictIntegerField(
+        required=False,
+        min_value=0,
+        max_value=MAX_INTEGER,
+        help_text="The generation you last read. The request is refused if it has "
+        "changed since.",
+    )
+    snapshot = optional_flag("Take a final snapshot first.")
+    accept = optional_list("Codes of accepted warnings.")
 
 
 class ClusterListQuery(PageQuery):

@@ -22,6 +22,9 @@ class ExportQuery(StrictSerializer):
         "Return the scripts that install the members' TLS files for this format "
         "instead. They contain private keys, so viewers are refused."
     )
+    ca_keys = flag_parameter(
+        "Return the CAs with their private keys instead, as PEM files. Admins only."
+    )
 
 
 class ImportBody(StrictSerializer):

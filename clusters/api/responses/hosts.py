@@ -81,6 +81,9 @@ class HostDetailAnswer(HostAnswer):
     foreign_members = ForeignMemberAnswer(
         many=True, help_text="The first 200 members of other panels."
     )
+    handed_over = described(
+        "Clusters that were handed over, and still have members or data here."
+    )
     retained_data = RetainedDataAnswer(many=True)
     warnings = HostWarningAnswer(many=True)
     since = described("When its current state began.")

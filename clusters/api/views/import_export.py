@@ -16,7 +16,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.actions.tls.key_export import export_keys
+from clusters.actions.tls.key_export import export_ca_keys, export_keys
 from clusters.api.base import ApiView, parse_query
 from clusters.api.errors import group_by_field
 from clusters.api.requests.clusters import CreateQuery, create_body
@@ -93,7 +93,9 @@ class Export(ManagedClusterApiView):
     )
     def get(self, request: Request, name: str) -> HttpResponseBase:
         query = parse_query(request, ExportQuery)
-        if query["keys"]:
+        if query["ca_keys"]:
+            exported = export_ca_keys(self.get_actor(), name)
+        elif query["keys"]:
             exported = export_keys(self.get_actor(), name, query["format"])
         else:
             exported = export_cluster(name, query["format"])

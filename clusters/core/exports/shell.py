@@ -19,18 +19,6 @@ from clusters.core.hosts.container import (
 )
 from clusters.core.spec import ClusterSpec, MemberSpec
 
-# Header that explains how to reuse the members' names and data.
-CONTAINER_NOTICE = (
-    "# The panel's own containers have these names, and it would create them again:",
-    "# first pause automatic repair, then remove them, but not their volumes. Data in",
-    "# the volumes is reused.",
-)
-PROCESS_NOTICE = (
-    "# It starts EMPTY, with the same cluster ID: the cluster's data stays in the",
-    "# panel's folder until the cluster is deleted there. The panel's own processes",
-    "# use the same ports: first pause automatic repair, then stop them.",
-)
-
 
 def export_commands(
     spec: ClusterSpec,
@@ -49,19 +37,57 @@ def export_commands(
     )
     heading = (*heading, *(f"# {line}" for line in tls_notice(spec, "commands")))
     if spec.capabilities.containers:
-        return *heading, *_docker_lines(spec, hosts, repository)
-    if spec.capabilities.units:
-        return *heading, *_transient_unit_lines(spec, hosts, data_folders or {})
-    return *heading, *_process_lines(spec, hosts)
+        lines = _docker_lines(spec, hosts, repository)
+    elif spec.capabilities.units:
+        lines = _transient_unit_lines(spec, hosts, data_folders or {})
+    else:
+        lines = _process_lines(spec, hosts)
+    return *heading, *lines, *hand_over_notice(spec)
+
+
+def container_notice(spec: ClusterSpec) -> tuple[str, ...]:
+    """Return the header that explains how to reuse the members' names and data."""
+    return (
+        f"# First stop the panel's members: etcdpanel cluster stop {spec.name}",
+        "# Their containers have these names: remove them, but not their volumes. Data",
+        "# in the volumes is reused.",
+    )
+
+
+def process_notice(spec: ClusterSpec) -> tuple[str, ...]:
+    return (
+        "# It starts EMPTY, with the same cluster ID: the cluster's data stays in the",
+        "# panel's folder until the cluster is deleted there. Its processes use",
+        f"# the same ports, so first stop them: etcdpanel cluster stop {spec.name}",
+    )
+
+
+def last_command(spec: ClusterSpec) -> str:
+    """Return the command that ends an export. Processes cannot be handed over."""
+    if spec.capabilities.local:
+        return f"etcdpanel cluster clone {spec.name} NEW-NAME --host HOST"
+    return f"etcdpanel cluster disconnect {spec.name}"
+
+
+def hand_over_notice(spec: ClusterSpec) -> tuple[str, ...]:
+    if spec.capabilities.local:
+        return (
+            "# To keep the data, export a clone on a Docker or systemd host instead:",
+            f"# {last_command(spec)}",
+        )
+    return (
+        "# Once the members serve, have the panel let go. Do not delete the cluster",
+        f"# there, which deletes its data. Run: {last_command(spec)}",
+    )
 
 
 def unit_notice(spec: ClusterSpec, host: str) -> tuple[str, ...]:
     """Return the header that explains how to take over from the panel's units."""
     units = " ".join(layout.unit_name(spec.instance(m)) for m in spec.on(host))
     return (
-        "# It uses the data, user and etcd binary that the panel installed; deleting",
-        "# the cluster in the panel deletes the data. First pause automatic repair,",
-        "# then stop the panel's own units:",
+        "# It uses the data, user and etcd binary that the panel installed.",
+        f"# First stop the panel's members: etcdpanel cluster stop {spec.name}",
+        "# If the panel is gone, stop its units yourself:",
         f"#   systemctl disable --now {units}",
     )
 
@@ -140,7 +166,7 @@ def network_create_args(spec: ClusterSpec) -> tuple[str, ...]:
 def _docker_lines(
     spec: ClusterSpec, hosts: Sequence[str], repository: str
 ) -> Iterator[str]:
-    yield from CONTAINER_NOTICE
+    yield from container_notice(spec)
     for host in hosts:
         if len(hosts) > 1:
             yield f"# on {host}:"
@@ -183,7 +209,7 @@ def _transient_unit_lines(
 def _process_lines(spec: ClusterSpec, hosts: Sequence[str]) -> Iterator[str]:
     yield f"# etcd {spec.version}; each line in a terminal of its own. Data goes into"
     yield "# folders below the one where it is started."
-    yield from PROCESS_NOTICE
+    yield from process_notice(spec)
     for member in (m for m in spec.members if m.host in hosts):
         files = files_dir(spec, member, "commands")
         flags = static_flags(spec, member, f"{spec.instance(member)}.etcd", files)

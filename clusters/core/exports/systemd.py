@@ -4,10 +4,11 @@ import re
 from collections.abc import Mapping
 
 from clusters.core.exports.shell import (
-    CONTAINER_NOTICE,
-    PROCESS_NOTICE,
+    container_notice,
     docker_run_args,
+    hand_over_notice,
     network_create_args,
+    process_notice,
     unit_command,
     unit_notice,
     unit_properties,
@@ -47,7 +48,7 @@ def _unit(spec: ClusterSpec, member: MemberSpec, repository: str, folder: str) -
     notes: tuple[str, ...]
     if spec.capabilities.containers:
         notes, after = (
-            CONTAINER_NOTICE,
+            container_notice(spec),
             " ".join(("docker.service", *_preceding_units(spec, member))),
         )
         needs, service = (
@@ -64,6 +65,7 @@ def _unit(spec: ClusterSpec, member: MemberSpec, repository: str, folder: str) -
         *(f"# {line}" for line in tls_notice(spec, "systemd")),
         "#",
         *_install_notes(spec, member),
+        *hand_over_notice(spec),
         "[Unit]",
         f"Description=etcd {spec.version}: {member.name} of {spec.name}",
         "Documentation=https://etcd.io/docs/",
@@ -120,7 +122,7 @@ def _process_notes(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
         f"# It needs etcd {spec.version} as {ETCD}, and a user etcd:",
         "#   useradd --system --shell /usr/sbin/nologin etcd",
         "#",
-        *PROCESS_NOTICE,
+        *process_notice(spec),
     )
 
 

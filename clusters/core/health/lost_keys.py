@@ -20,7 +20,7 @@ ADVICE = say(
 MEMBER_CAUSE = say("The panel cannot check this member without the TLS keys.")
 
 # These operations neither connect to the members nor sign with the stored keys.
-_NEED_NO_KEYS = frozenset({"delete", "clean_up", "prove", "replace_ca"})
+_NEED_NO_KEYS = frozenset({"delete", "disconnect", "clean_up", "prove", "replace_ca"})
 
 
 def needs_keys(kind: str) -> bool:

@@ -21,7 +21,7 @@ from clusters.core.plan.bind_address import (
     with_next_bind_address,
 )
 from clusters.core.plan.drill import plan_drill
-from clusters.core.plan.external import plan_connect, plan_disconnect
+from clusters.core.plan.external import plan_connect, plan_disconnect, plan_hand_over
 from clusters.core.plan.lifecycle import plan_create, plan_removal, plan_repair
 from clusters.core.plan.membership import (
     membership_rollback_target,
@@ -791,6 +791,16 @@ OPERATIONS |= {
         audit_action="cluster.drill",
         success=say("The cluster's data can be recovered from the destination."),
     ),
+    "hand-over": _variant(
+        "disconnect",
+        planner=plan_hand_over,
+        title=lambda name: say("Hand over {name}", name=name),
+        success=say(
+            "The panel no longer manages the cluster. Its members and data were not "
+            "changed, and its snapshots are kept."
+        ),
+        on_external=ExternalUse.NEVER,
+    ),
     "rename": _variant(
         "import_keys", title=lambda name: say("Rename keys of {name}", name=name)
     ),
@@ -810,6 +820,8 @@ def get_variant(kind: str, request: Mapping[str, Any]) -> str:
         return "rename"
     if kind == "snapshot" and "analysis" in request:  # which is not a backup
         return "analysis"
+    if kind == "disconnect" and "hand_over" in request:
+        return "hand-over"
     if kind == "prove" and DRILL in request:
         return DRILL
     rows = _RESTORE_VARIANTS.items() if kind == "restore" else ()

@@ -71,6 +71,7 @@ class StepKind(StrEnum):
     REMOVE_DNS = "remove_dns"
     LEAVE_NETWORK = "leave_network"
     REMOVE_NETWORK = "remove_network"
+    RECORD_HAND_OVER = "record_hand_over"
     FORGET_CLUSTER = "forget_cluster"
     TAKE_SNAPSHOT = "take_snapshot"
     COPY_FIRST = "copy_first"

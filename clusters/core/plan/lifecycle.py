@@ -326,6 +326,16 @@ def _network_removal(
     spec: ClusterSpec, host: str, observed_host: ObservedHost | None, cause: Text
 ) -> Iterator[Step]:
     """Yield steps that remove the cluster's own network; external ones stay."""
+    yield from network_exit_steps(spec, host, observed_host)
+    yield Step(
+        kind=StepKind.REMOVE_NETWORK, target=spec.network_name, host=host, cause=cause
+    )
+
+
+def network_exit_steps(
+    spec: ClusterSpec, host: str, observed_host: ObservedHost | None
+) -> Iterator[Step]:
+    """Yield the step that takes the panel's container off the cluster's network."""
     if observed_host is not None and observed_host.panel_inside:
         yield Step(
             kind=StepKind.LEAVE_NETWORK,
@@ -333,9 +343,6 @@ def _network_removal(
             host=host,
             cause=say("a network cannot be removed while the panel is connected to it"),
         )
-    yield Step(
-        kind=StepKind.REMOVE_NETWORK, target=spec.network_name, host=host, cause=cause
-    )
 
 
 def _member_repairs(

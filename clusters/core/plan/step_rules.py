@@ -429,6 +429,9 @@ STEPS: dict[str, StepRules] = {
         CONFIGURATION,
         needs=_of_target(StepKind.REMOVE_MEMBER),
     ),
+    StepKind.RECORD_HAND_OVER: StepRules(
+        say("Record the hand-over on {name}"), CONFIGURATION
+    ),
     StepKind.FORGET_CLUSTER: StepRules(
         say("Remove {name} from the panel"),
         CONFIGURATION,

@@ -24,6 +24,7 @@ from clusters.models import (
 )
 from clusters.models.authorities import TlsKeysLostError
 from clusters.models.encryption import encrypt_fields
+from clusters.models.handed_over import get_handed_over_uuids
 from clusters.models.key_backups import (
     import_records,
     outdated_backups,
@@ -229,7 +230,8 @@ def _unused(destination: Place) -> list[KeyCopy]:
     clusters = [str(pk) for pk in Cluster.objects.values_list("pk", flat=True)]
     ended = _approved(destination).exclude(cluster_uuid__in=clusters)
     ended = ended.exclude(cluster_uuid__in=Snapshot.objects.values("cluster_uuid"))
-    if not (candidates := list(ended)):
+    kept = get_handed_over_uuids() if ended else set()
+    if not (candidates := [copy for copy in ended if copy.cluster_uuid not in kept]):
         return []
     others = destination.key_copies.exclude(pk__in=[copy.pk for copy in candidates])
     needed = {ca for copy in others for ca in _client_cas(copy)}

@@ -53,7 +53,7 @@ def observe_host(
     if facts.usable:
         state = get_panel_state()
         panel = state.installation or Installation.mark()
-        listing, foreign = other_panels.review_listing(driver, listing, panel)
+        listing, foreign = other_panels.review_listing(host, driver, listing, panel)
         if listing is not None:
             volumes = listing.volumes.values()
             epochs.observe_host_epoch(host, driver, volumes, state, network_call)

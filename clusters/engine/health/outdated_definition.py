@@ -74,8 +74,8 @@ class TakenOverError(OutdatedError):
 
     def __init__(self, name: str, manager: str) -> None:
         super().__init__()
-        advice = records.advice_for(name, manager)
-        self.failure = Failed(code=records.CODE, why=records.CAUSE, advice=advice)
+        why, advice = records.cause_for(manager), records.advice_for(name, manager)
+        self.failure = Failed(code=records.CODE, why=why, advice=advice)
 
 
 class DefinitionGuard:

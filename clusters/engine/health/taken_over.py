@@ -3,7 +3,7 @@
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.health.summary import HealthSummary
 from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.takeover.records import CAUSE, CODE, advice_for
+from clusters.core.takeover.records import CODE, advice_for, cause_for
 from clusters.engine.health import results
 from clusters.models import Cluster, Observation
 
@@ -12,7 +12,7 @@ def observe_taken_over(cluster: Cluster, start: results.CheckStart) -> None:
     """Store the cluster as unknown: its members and CAs may have changed since."""
     summary = HealthSummary(
         state=ClusterState.UNKNOWN,
-        what=CAUSE,
+        what=cause_for(cluster.taken_over_by),
         do=advice_for(cluster.name, cluster.taken_over_by),
         code=CODE,
     )

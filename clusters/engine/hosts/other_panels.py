@@ -14,12 +14,13 @@ from clusters.core.observed import (
     OrphanKind,
     RunState,
 )
-from clusters.core.takeover.records import TakeoverRecord, newest_records
+from clusters.core.takeover.records import NOBODY, TakeoverRecord, newest_records
 from clusters.drivers.base import Driver
+from clusters.engine.hosts.hand_overs import review_hand_overs
 from clusters.engine.hosts.listings import Listing
 from clusters.engine.hosts.provenance import select_deleted
 from clusters.engine.hosts.takeover_records import note_takeover, record_takeover
-from clusters.models import Cluster, Installation, Observation
+from clusters.models import Cluster, Host, Installation, Observation
 from clusters.models.panel_state import may_make_changes
 
 log = logging.getLogger(__name__)
@@ -29,7 +30,7 @@ MAX_FOREIGN_MEMBERS = 200
 
 
 def review_listing(
-    driver: Driver, listing: Listing | None, panel: str
+    host: Host, driver: Driver, listing: Listing | None, panel: str
 ) -> tuple[Listing | None, tuple[ForeignMember, ...]]:
     """Return the objects that this panel manages, and the members of other panels.
 
@@ -42,7 +43,8 @@ def review_listing(
     used = {
         (o.installation, o.cluster) for o in (*listing.instances.values(), *volumes)
     }
-    is_shared = records or any(installation != panel for installation, _ in used)
+    handed_over = review_hand_overs(host, driver, listing, panel)
+    is_shared = records or handed_over or any(owner != panel for owner, _ in used)
     if not is_shared and all(
         n.installation == panel for n in listing.networks.values()
     ):
@@ -51,15 +53,17 @@ def review_listing(
     clusters = {
         (cluster.installation or panel, cluster.name): cluster
         for cluster in (Cluster.objects.filter(involved) if is_shared else ())
+        if cluster.is_managed  # one that was handed over may be connected again
     }
     for key, cluster in clusters.items():
         note_takeover(cluster, volumes)
         if key in used:
             record_takeover(cluster, driver, volumes)
     ended = (r for key, r in records.items() if key not in used and key not in clusters)
-    _remove_records(driver, [record for record in ended if record.manager == panel])
+    _remove_records(driver, [one for one in ended if one.manager in {panel, NOBODY}])
     taken = {key for key, record in records.items() if record.manager == panel}
-    left = {key for key in taken - clusters.keys() if _is_left_by_delete(listing, *key)}
+    taken -= {*clusters, *handed_over}
+    left = {key for key in taken if _is_left_by_delete(listing, *key)}
 
     def is_own(observed: ObservedObject) -> bool:
         key = (observed.installation, observed.cluster)
@@ -67,7 +71,9 @@ def review_listing(
             return not clusters[key].taken_over_by
         if key in left:
             return True
-        is_given_up = key in records and records[key].manager != panel
+        is_given_up = key in handed_over or (
+            key in records and records[key].manager != panel
+        )
         is_record = TakeoverRecord.from_volume(observed) is not None
         return observed.installation == panel and not (is_given_up or is_record)
 
@@ -117,7 +123,7 @@ def may_be_in_use(volume: ObservedObject, driver: Driver) -> bool:
 
 
 def _remove_records(driver: Driver, records: Iterable[TakeoverRecord]) -> None:
-    """Remove this panel's records of clusters that it has deleted."""
+    """Remove the records of clusters of which the host has nothing left."""
     for record in records:
         try:
             if may_make_changes():

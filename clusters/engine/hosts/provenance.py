@@ -53,7 +53,7 @@ def select_deleted(objects: Collection[_Object]) -> list[_Object]:
         deletions = StepRecord.objects.filter(
             kind=StepKind.FORGET_CLUSTER,
             operation__cluster_name__in={one.cluster for one in objects},
-        )
+        ).exclude(operation__kind=OperationKind.DISCONNECT)
         results = deletions.values_list("result", flat=True)
         adopted = {one for result in results for one in result.get("adopted", ())}
     return [
@@ -67,13 +67,17 @@ def select_deleted(objects: Collection[_Object]) -> list[_Object]:
 def _creators(
     ids: frozenset[uuid.UUID],
 ) -> QuerySet[Operation, tuple[uuid.UUID, str, bool]]:
-    deletions = Operation.objects.filter(
+    later = Operation.objects.filter(
         cluster_name=OuterRef("cluster_name"),
-        kind=OperationKind.DELETE,
         state=OperationState.SUCCEEDED,
         created_at__gte=OuterRef("created_at"),
     )
-    rows = Operation.objects.filter(pk__in=ids).order_by()
+    deletions = later.filter(kind=OperationKind.DELETE)
+    # After a hand-over, a delete of that name may have been of another cluster.
+    hand_overs = later.filter(
+        kind=OperationKind.DISCONNECT, request__has_key="hand_over"
+    )
+    rows = Operation.objects.filter(~Exists(hand_overs), pk__in=ids).order_by()
     return rows.annotate(is_deleted=Q(cluster=None) & Exists(deletions)).values_list(
         "pk", "cluster_name", "is_deleted"
     )

@@ -8,9 +8,15 @@ from django.db.models import F
 
 from clusters.core.errors import BackendError
 from clusters.core.observed import ObservedObject
-from clusters.core.takeover.records import TakeoverRecord, epoch_at, newest_records
+from clusters.core.takeover.records import (
+    NOBODY,
+    TakeoverRecord,
+    epoch_at,
+    newest_records,
+)
 from clusters.drivers.base import Driver
 from clusters.models import Cluster, Installation, KeyCopy, Operation, SnapshotSchedule
+from clusters.models.operation import ACTIVE_STATES, OperationKind, OperationState
 from clusters.models.panel_state import may_make_changes
 
 log = logging.getLogger(__name__)
@@ -30,6 +36,7 @@ def note_takeover(cluster: Cluster, volumes: Collection[ObservedObject]) -> None
         record is not None
         and record.manager not in {"", Installation.mark()}
         and _applies_to(record, cluster)
+        and not (record.manager == NOBODY and _is_leaving(cluster))
     ):
         log.warning("The panel %s has taken over %s.", record.manager, cluster.name)
         with transaction.atomic():
@@ -44,6 +51,16 @@ def note_takeover(cluster: Cluster, volumes: Collection[ObservedObject]) -> None
             # Retention would delete copies that the new panel relies on.
             SnapshotSchedule.objects.filter(cluster=cluster).delete()
         cluster.taken_over_by = record.manager
+
+
+def _is_leaving(cluster: Cluster) -> bool:
+    """Return whether this panel is handing the cluster over, or just has."""
+    return Operation.objects.filter(
+        cluster_name=cluster.name,
+        kind=OperationKind.DISCONNECT,
+        state__in=(*ACTIVE_STATES, OperationState.SUCCEEDED),
+        created_at__gte=cluster.created_at,
+    ).exists()
 
 
 def _applies_to(record: TakeoverRecord, cluster: Cluster) -> bool:
@@ -82,9 +99,21 @@ def record_takeover(
     if (found and found.epoch >= own.epoch) or not may_make_changes():
         return
     try:
-        driver.create_volume(own.name, own.labels)
+        write_record(driver, own, found)
+    except BackendError as error:
+        log.warning("The takeover of %s was not recorded: %s", cluster.name, error)
+
+
+def write_record(
+    driver: Driver, record: TakeoverRecord, found: TakeoverRecord | None
+) -> None:
+    """Replace the record that was `found` on the host, unless that is as new."""
+    if found and found.epoch >= record.epoch:
+        return
+    try:
+        driver.create_volume(record.name, record.labels)
         if found is not None:
             driver.remove_volume(found.name)
     except BackendError as error:
         if error.code != "name_taken":  # by another worker
-            log.warning("The takeover of %s was not recorded: %s", cluster.name, error)
+            raise

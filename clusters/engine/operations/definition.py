@@ -23,6 +23,7 @@ from clusters.models import (
     ChangeSegment,
     Cluster,
     ExternalCluster,
+    HandedOverCluster,
     Host,
     Member,
     Observation,
@@ -31,6 +32,7 @@ from clusters.models import (
     RevisionTime,
     SnapshotSchedule,
     StepRecord,
+    SupersededMember,
 )
 from clusters.models.examinations import store_examination
 from clusters.models.key_backups import queue_key_copies
@@ -76,16 +78,7 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
     Each change increments the generation, so earlier readers must reload.
     """
     if record.kind == StepKind.FORGET_CLUSTER:
-        clusters = Cluster.objects.filter(operations=operation)
-        # Destinations must still get its last revocations.
-        queue_key_copies(Place.objects.all(), clusters)
-        keep_revocations(clusters)
-        record_unreached(operation)
-        for schedule in SnapshotSchedule.objects.filter(cluster__in=clusters):
-            ChangeSegment.keep_window(schedule)
-        if operation.kind == OperationKind.DELETE:
-            _record_freed_ports(operation)
-        clusters.delete()
+        _forget_cluster(operation)
     elif record.kind == StepKind.EXAMINE_CLUSTER:
         external = ExternalCluster.objects.get(cluster__operations=operation)
         store_examination(external, Examination.from_json(record.result))
@@ -111,6 +104,21 @@ def _store_clone_source(operation: Operation, record: StepRecord) -> None:
     for encrypted in source.values_list("sealed_login", flat=True):
         if encrypted:
             clone.update(sealed_login=encrypted)
+def _forget_cluster(operation: Operation) -> None:
+    clusters = Cluster.objects.filter(operations=operation)
+    # Destinations must still get its last revocations.
+    queue_key_copies(Place.objects.all(), clusters)
+    keep_revocations(clusters)
+    record_unreached(operation)
+    for schedule in SnapshotSchedule.objects.filter(cluster__in=clusters):
+        ChangeSegment.keep_window(schedule)
+    if operation.kind == OperationKind.DELETE:
+        _record_freed_ports(operation)
+    if operation.is_hand_over:
+        rows = HandedOverCluster.planned_by(operation)
+        HandedOverCluster.objects.bulk_create(rows, ignore_conflicts=True)
+        SupersededMember.objects.filter(cluster__in=clusters).delete()
+    clusters.delete()
 
 
 def discard_new_members(operation: Operation) -> None:

@@ -23,6 +23,7 @@ from clusters.engine.steps import (
     dns,
     drill,
     final_snapshot,
+    hand_over,
     health,
     hosts,
     images,
@@ -146,6 +147,7 @@ HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.LEAVE_NETWORK: networks.LeaveNetwork(),
     StepKind.REMOVE_NETWORK: networks.RemoveNetwork(),
     StepKind.EXAMINE_CLUSTER: connect.ExamineCluster(),
+    StepKind.RECORD_HAND_OVER: hand_over.RecordHandOver(),
     StepKind.FORGET_CLUSTER: hosts.ForgetCluster(),
 }
 

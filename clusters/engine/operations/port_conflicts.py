@@ -14,7 +14,7 @@ from clusters.core.text import say
 from clusters.engine.job import Backends
 from clusters.engine.operations.journal import Journal
 from clusters.engine.preflight.ports import find_busy_ports
-from clusters.models import Cluster, Host, PortLease
+from clusters.models import Cluster, HandedOverCluster, Host, PortLease
 from clusters.models.event import LogLine
 from clusters.models.machines import get_hosts_on_machine
 
@@ -112,7 +112,8 @@ def get_ports_of_other_clusters(host: str, cluster: Cluster) -> set[int]:
     freed = (
         p for row in hosts for p, name in row.freed.items() if name != cluster.name
     )
-    return {*others.values_list("port", flat=True), *freed}
+    reserved = HandedOverCluster.ports_on(hosts)
+    return {*others.values_list("port", flat=True), *freed, *reserved}
 
 
 def _save_ports(

@@ -7,7 +7,7 @@ from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.preflight import check_host
 from clusters.engine.steps.base import StepHandler, evaluate_findings
-from clusters.models import Cluster, Observation
+from clusters.models import Cluster, Observation, Operation
 
 
 class CheckHost(StepHandler):
@@ -34,7 +34,11 @@ class ForgetCluster(StepHandler):
         cluster = Cluster.objects.filter(name=job.spec.name).first()
         if cluster and (adopted := cluster.adopted.get("objects")):
             result["adopted"] = adopted
-        return Done(
-            message=say("the configuration was deleted and its ports released"),
-            result=result,
-        )
+        message = say("the configuration was deleted and its ports released")
+        is_handed_over = Operation.objects.get(pk=job.operation).is_hand_over
+        if is_handed_over:
+            message = say("the configuration was deleted; the ports stay reserved")
+        if cluster and (is_handed_over or cluster.epoch):  # see get_handed_over_uuids
+            result["cluster_uuid"] = str(cluster.pk)
+            result["is_handed_over"] = is_handed_over
+        return Done(message=message, result=result)

@@ -8,7 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.submission import AccessLevel
-from clusters.actions.tls.key_export import export_keys
+from clusters.actions.tls.key_export import export_ca_keys, export_keys
 from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand, choices_help
 from clusters.management.files import write_files
@@ -46,17 +46,27 @@ class Command(PanelCommand):
                 "format instead; they contain private keys"
             ),
         )
+        parser.add_argument(
+            "--ca-keys",
+            action="store_true",
+            help=_("export the CAs with their private keys instead; admins only"),
+        )
 
     def required_access(self, args: Namespace) -> AccessLevel | None:
+        if args.ca_keys:
+            return AccessLevel.EXPORT_CA_KEYS
         return AccessLevel.CHANGE if args.keys else self.access
 
     def run(self, args: Namespace) -> ExitCode:
-        if args.keys:
+        is_private = args.keys or args.ca_keys
+        if args.ca_keys:
+            exported = export_ca_keys(self.actor, args.name)
+        elif args.keys:
             exported = export_keys(self.actor, args.name, args.format)
         else:
             exported = export_cluster(args.name, args.format)
         paths = (
-            write_files(Path(args.to), dict(exported.files), is_private=args.keys)
+            write_files(Path(args.to), dict(exported.files), is_private=is_private)
             if args.to
             else []
         )

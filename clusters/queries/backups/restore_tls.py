@@ -18,11 +18,13 @@ from clusters.models import (
     Cluster,
     DroppedAuthority,
     ExternalCluster,
+    HandedOverCluster,
     KeyCopy,
     Snapshot,
 )
 from clusters.models.authorities import TlsKeysLostError
 from clusters.models.credentials import LoginLostError
+from clusters.models.handed_over import get_handed_over_uuids
 from clusters.pki.key_backup import KeyBackup
 
 PASSWORD_NEEDED = say(
@@ -131,6 +133,9 @@ def _decrypted(copies: Iterable[KeyCopy]) -> Iterator[tuple[KeyCopy, KeyBackup]]
 def _from_backup(copy: KeyCopy, backup: KeyBackup, name: str) -> RestoreTls:
     from clusters.pki.inspection import chain_expiry
 
+    is_reserved = HandedOverCluster.objects.filter(name=backup.cluster).exists()
+    if is_reserved and backup.cluster_uuid in get_handed_over_uuids():
+        return _new_cas(_in_use(backup.cluster), backup.server_names)
     if user := _cluster_using(backup, other_than=name):
         return _new_cas(_in_use(user), backup.server_names)
     if backup.peer_cas & DroppedAuthority.retired_peer_cas():

@@ -9,7 +9,7 @@ from clusters.core.network.engine_address import is_local_url
 from clusters.core.observed import HostFacts
 from clusters.core.request import HostCandidate
 from clusters.core.spec import LOCAL_KINDS, HostKind
-from clusters.models import Host, PortLease
+from clusters.models import HandedOverCluster, Host, PortLease
 from clusters.models.machines import machine_keys
 
 
@@ -45,7 +45,8 @@ class _LeasedPorts(Mapping[int, str]):
     @cached_property
     def _clusters(self) -> dict[int, str]:
         rows = PortLease.objects.filter(host__in=self._host_ids)
-        return dict(rows.values_list("port", "member__cluster__name"))
+        leased = dict(rows.values_list("port", "member__cluster__name"))
+        return HandedOverCluster.ports_on(self._host_ids) | leased
 
     def __getitem__(self, port: int) -> str:
         return self._clusters[port]

@@ -56,6 +56,7 @@ class HostPage(HostView):
     settings: Mapping[str, str]
     since: datetime | None = None
     foreign_members: tuple[ForeignMember, ...] = ()
+    handed_over: tuple[str, ...] = ()
     is_trial_pending: bool = False
 
     @property
@@ -70,6 +71,9 @@ def host_page(name: str) -> HostPage:
     row = host_row(name)
     (view,) = host_views([row])
     members = row.members.select_related("cluster", "observation")
+    reserved = {(one.installation, one.name) for one in row.handed_over.all()}
+    facts = HostFacts.from_json(row.observation.facts) if view.seen_at else None
+    foreign = facts.foreign_members if facts else ()
     return HostPage(
         **{field.name: getattr(view, field.name) for field in fields(view)},
         member_list=tuple(
@@ -87,9 +91,10 @@ def host_page(name: str) -> HostPage:
         is_trial_pending=row.trial_due_at is not None,
         settings=_stored_settings(row),
         since=row.observation.since if view.seen_at else None,
-        foreign_members=HostFacts.from_json(row.observation.facts).foreign_members
-        if view.seen_at
-        else (),
+        foreign_members=tuple(
+            m for m in foreign if (m.panel, m.cluster) not in reserved
+        ),
+        handed_over=tuple(sorted(name for _, name in reserved)),
     )
 
 

@@ -13,9 +13,15 @@ from clusters.core.external.refusals import NOT_MANAGED
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.migration import rules
 from clusters.core.provisioning.placement import new_client_port_problems
+from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.models import CheckupEvidence, Cluster, ClusterMigration
+from clusters.models import (
+    CheckupEvidence,
+    Cluster,
+    ClusterMigration,
+    HandedOverCluster,
+)
 from clusters.models.history import load_history
 from clusters.queries.backups.restore_validation import (
     disabled_authentication_warning,
@@ -58,7 +64,7 @@ def migration_problems(
     yield from _data_problems(source, target, spec)
     yield from compared.warnings
     if client_ports:
-        yield from new_client_port_problems(spec, client_ports, host_candidates())
+        yield from new_client_port_problems(spec, client_ports, _port_candidates())
     keys_now, keys_afterwards = keys
     yield from emptying_warnings(target.name, None, keys_afterwards)
     was_written = (
@@ -114,3 +120,14 @@ def _data_problems(
             name=target.name,
         )
         yield Problem(field="to", code=rules.LOCKED_OUT, text=text)
+
+
+def _port_candidates() -> dict[str, HostCandidate]:
+    """Leave out reserved ports: the source may be the cluster that was handed over."""
+    names = set(HandedOverCluster.objects.values_list("name", flat=True))
+    return {
+        name: replace(
+            host, leased={p: c for p, c in host.leased.items() if c not in names}
+        )
+        for name, host in host_candidates().items()
+    }

@@ -4,21 +4,39 @@ from itertools import count
 
 from clusters.core.errors import Problem
 from clusters.core.text import say
-from clusters.models import Cluster, Store
+from clusters.models import Cluster, HandedOverCluster, Store
 
 _FIRST_TRY = 100
 
 
-def name_problems(name: str) -> tuple[Problem, ...]:
-    """Return why the name is unavailable, or () if it is free."""
+def name_problems(name: str, *, has_members: bool = False) -> tuple[Problem, ...]:
+    """Return why the name is unavailable, or () if it is free.
+
+    A cluster that already `has_members` may use the name of one that was handed over.
+    """
     if not Cluster.objects.filter(name=name).exists():
-        return _store_problems(name)
+        return _store_problems(name) or (() if has_members else _reservations(name))
     text = say("A cluster named {name} already exists. Choose another name.", name=name)
     return (Problem(field="name", code="name_taken", text=text),)
 
 
 def is_taken(name: str) -> bool:
     return bool(name_problems(name))
+
+
+def _reservations(name: str) -> tuple[Problem, ...]:
+    """Reject a name that a new cluster would share with volumes and a network."""
+    rows = HandedOverCluster.objects.filter(name=name).order_by("host__name")
+    if not (hosts := list(rows.values_list("host__name", flat=True))):
+        return ()
+    text = say(
+        "The cluster {name} was handed over, and its members or data are still on "
+        "{hosts}. Choose another name. An admin can also take that cluster back "
+        "(etcdpanel cluster take-over {name}).",
+        name=name,
+        hosts=", ".join(hosts),
+    )
+    return (Problem(field="name", code="name_taken", text=text),)
 
 
 def _store_problems(name: str) -> tuple[Problem, ...]:
@@ -36,6 +54,7 @@ def free_name(stem: str) -> str:
     taken = set(names.filter(name__in=[f"{stem}-{n + 1}" for n in range(_FIRST_TRY)]))
     if len(taken) == _FIRST_TRY:
         taken = set(names.filter(name__startswith=f"{stem}-"))
+    taken.update(HandedOverCluster.objects.values_list("name", flat=True))
     return next(name for n in count(1) if (name := f"{stem}-{n}") not in taken)
 
 

@@ -135,7 +135,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     form.is_valid()
     cleaned = form.cleaned_data
     try:
-        _reject_recreated(name, cleaned.get("cluster", ""))
+        reject_recreated(name, cleaned.get("cluster", ""))
         operation = actions.delete_cluster(
             get_actor(request, key=cleaned.get("key", "")),
             name,
@@ -170,7 +170,7 @@ def _back_to_tab(request: HttpRequest, name: str) -> HttpResponse:
     return redirect(return_url(request, reverse("cluster", args=[name])))
 
 
-def _reject_recreated(name: str, shown_uuid: str) -> None:
+def reject_recreated(name: str, shown_uuid: str) -> None:
     """Reject the form if the cluster was recreated; its generation may be the same."""
     if shown_uuid and shown_uuid != queries.cluster_uuid(name):
         raise ConflictError(
@@ -203,7 +203,7 @@ def _render_confirmation(
         "kept": snapshot_total,
     }
     if (connection := cluster_connection(name)) or removal.is_taken_over:
-        context["connection"] = connection
+        context["endpoints"] = connection.endpoints if connection else ()
         by_code = {one.code: one for one in (*uncopied_write_warnings(name), *warnings)}
         context |= choices_context(request, list(by_code.values()))
         return render(request, "external/disconnect.html", context, status=status)

@@ -2,13 +2,14 @@
 
 import json
 import os
+import re
 import subprocess
 
 import pytest
 
 from tests import dependencies
 from tests.scenarios.discovery_setup import version
-from tests.scenarios.panels import engine_client
+from tests.scenarios.panels import remove_containers
 from tests.up.panels import until
 
 LINE = "3.6"
@@ -84,12 +85,7 @@ def text(discovery_panel, name, page):
 
 @pytest.fixture
 def stopped(discovery_panel, name, page):
-    """Pause automatic repair and stop the cluster's containers."""
-    discovery_panel.driven.ask("PATCH", f"/clusters/{name}/", {"hands_off": True})
-    client = engine_client()
-    for member in page["members"]:
-        client.containers.get(f"{name}-{member['name']}").stop(timeout=5)
-    client.close()
+    discovery_panel.driven.manage("stop_cluster", name, "--confirm", name, "--wait")
 
 
 def test_exported_cluster_keeps_its_data_and_cluster_id(
@@ -107,6 +103,49 @@ def test_exported_cluster_keeps_its_data_and_cluster_id(
     assert cluster_id(endpoint) == page["cluster_id"]
     assert not etcdctl_until_success(endpoint, "get", "written").get("kvs")
     compose(file, "down", "--volumes")
+
+
+def test_the_instructions_end_with_a_cluster_that_the_panel_leaves_alone(
+    discovery_panel, name, page, text, tmp_path
+):
+    panel, endpoint = discovery_panel.driven, page["endpoints"][0]
+    file = tmp_path / "compose.yml"
+    file.write_text(text)
+    verbs = re.findall(rf"^#   etcdpanel cluster (\w+) {name}$", text, re.MULTILINE)
+    assert verbs == ["stop", "disconnect"]
+
+    def handed_over():
+        return panel.get("/hosts/docker/")["handed_over"]
+
+    panel.manage("stop_cluster", name, "--confirm", name, "--wait")
+    compose(file, "up", "--detach")
+    try:
+        etcdctl_until_success(endpoint, "put", "written", "after")
+        # A delete is refused while Compose has the volumes.
+        status, answer = panel.ask("DELETE", f"/clusters/{name}/?confirm={name}")
+        if status == 202:
+            until(
+                lambda: panel.get(f"/operations/{answer['operation']}/")["finished_at"]
+            )
+        consent = ("--confirm", name, "--accept", "hand_over")
+        panel.manage("disconnect_cluster", name, *consent, "--wait")
+        compose(file, "down")
+        if status == 202:
+            retry = f"/operations/{answer['operation']}/retry/"
+            assert panel.ask("POST", retry)[1]["code"] == "cluster_gone"
+        body = discovery_panel.body("static", "docker", name)
+        assert panel.ask("POST", "/clusters/", body)[0] == 400
+
+        compose(file, "up", "--detach")
+        result = etcdctl_until_success(endpoint, "get", "written")
+        assert result["kvs"][0]["value"] == "YWZ0ZXI="  # "after" in base64
+        assert name in handed_over()
+        orphans = panel.get("/hosts/docker/")["orphans"]
+        assert name not in [orphan["cluster"] for orphan in orphans]
+    finally:
+        compose(file, "down")
+    remove_containers(name)
+    until(lambda: name not in handed_over())
 
 
 def test_exported_file_imports_to_the_same_definition(
