@@ -25,6 +25,7 @@ _ALWAYS_ALLOWED = frozenset(
         *("user", "api_token", "second_factor", "panel", "logs", "checkup"),
         *("alert_rule", "silence", "channel", "heartbeat"),
         *("key.read", "key.history", "key.diff", "key.watch", "cluster.export_keys"),
+        "cluster.export_ca_keys",
         *("key.preview", "key.search", "key.export", "migration.preview_copy"),
         *("snapshot.compare", "snapshot.read_value", "snapshot.download"),
         *("snapshot.fetch", "snapshot.adopt_folder"),

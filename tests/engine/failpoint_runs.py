@@ -393,8 +393,6 @@ class FailpointRuns:
         assert self.finish(led).state == "succeeded"
         if wanted == "snapshot":
             return actions.take_snapshot(ACTOR, name)
-        if wanted == "hand_over":
-            return hand_over_cluster(ACTOR, name, confirm=name, accept=[wanted])
         if wanted == "recover":
             for member in ("etcd1", "etcd2"):
                 self.world.remove(f"{name}-{member}")
@@ -427,6 +425,8 @@ class FailpointRuns:
         return actions.undo_restore(ACTOR, name, confirm=name)
 
     def _ask(self, name, wanted):
+        if wanted == "hand_over":
+            return hand_over_cluster(ACTOR, name, confirm=name, accept=[wanted])
         if wanted == "align":
             endpoint = queries.cluster_page(name).endpoints[0]
             by_hand = FakeMembership(self.world.socket, endpoint)

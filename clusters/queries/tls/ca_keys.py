@@ -10,7 +10,10 @@ _PURPOSES: tuple[Purpose, ...] = ("client", "peer")
 
 
 def ca_key_files(name: str) -> dict[str, tuple[CertificateAuthority, Purpose]]:
-    """Return the CAs by file name. During a rotation, the names have the generation."""
+    """Return the CAs by file name. During a rotation, the names have the generation.
+
+    A client CA that a user supplied is left out: it may sign for other systems too.
+    """
     cluster = find_cluster(name)
     rows = cluster.authorities.filter(generation__in=trusted_generations(cluster))
     suffix = "-{}" if len(rows) > 1 else ""
@@ -18,4 +21,5 @@ def ca_key_files(name: str) -> dict[str, tuple[CertificateAuthority, Purpose]]:
         f"{name}-{purpose}-ca{suffix.format(row.generation)}.pem": (row, purpose)
         for row in rows
         for purpose in _PURPOSES
+        if purpose == "peer" or not row.is_supplied
     }

@@ -95,6 +95,8 @@ MODULE_ACTIONS = {
         *("read_migration", "rehearse_migration", "migrate_cluster", "end_migration"),
         "preview_cut_over",
     ),
+    "provisioning.hand_over": ("hand_over_cluster",),
+    "tls.key_export": ("export_ca_keys",),
     "takeover": ("take_over",),
     "members.takeover": ("survey_takeover", "take_over_cluster"),
 }

@@ -27,8 +27,6 @@ from clusters.queries.provisioning.names import name_problems
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.backups.test_key_copies import (  # noqa: F401 (fixtures)
     add,
-    key_files,
-    saved,
     taken,
     vault,
 )
@@ -235,7 +233,7 @@ def test_it_can_be_taken_back_and_then_deleted(
     assert get_capped_clusters() == {Snapshot.objects.get().cluster_uuid}
 
 
-def test_keys_at_a_destination_stay_and_take_it_back(saved, hand_over, vault):  # noqa: F811
+def test_keys_at_a_destination_stay_and_take_it_back(vault, hand_over):  # noqa: F811
     assert [warning.code for warning in preview_hand_over("a").warnings] == [
         "hand_over"
     ]
@@ -250,8 +248,7 @@ def test_keys_at_a_destination_stay_and_take_it_back(saved, hand_over, vault):  
     assert observe().verdict.state == "healthy"
 
 
-def test_rest_and_the_page(form, admin_client, finish):
-    form(tls=True)
+def test_rest_and_the_page(taken, admin_client, finish):  # noqa: F811
     path = "/api/v1/clusters/a/disconnect/"
     preview = admin_client.get(path).json()
     page = admin_client.get("/clusters/a/disconnect/").text
