@@ -233,6 +233,10 @@ def get_exclusion_reason(kind, border, mode):
     return ""
 
 
+def _hand_over(name):
+    return hand_over_cluster(ACTOR, name, confirm=name, accept=["hand_over"])
+
+
 def run_in_child(work):
     """Run `work` in a forked process, like a worker pool, and return its PID."""
     pid = os.fork()
@@ -364,7 +368,8 @@ class FailpointRuns:
             return actions.replace_member(ACTOR, name, "etcd2")
         if self.kind in CHANGE_BY_STEP:
             assert self.finish(operation).state == "succeeded"
-            return self._change(name)
+            is_last = self.kind == StepKind.RECORD_HAND_OVER
+            return _hand_over(name) if is_last else self._change(name)
         if self.kind == StepKind.AWAIT_MEMBER:
             assert self.finish(operation).state == "succeeded"
             self.world.remove(f"{name}-etcd2")
@@ -425,8 +430,6 @@ class FailpointRuns:
         return actions.undo_restore(ACTOR, name, confirm=name)
 
     def _ask(self, name, wanted):
-        if wanted == "hand_over":
-            return hand_over_cluster(ACTOR, name, confirm=name, accept=[wanted])
         if wanted == "align":
             endpoint = queries.cluster_page(name).endpoints[0]
             by_hand = FakeMembership(self.world.socket, endpoint)

@@ -66,7 +66,7 @@ def preview_hand_over(name: str) -> HandOverView:
             *_tls_notes(name, expires_at, destinations),
             *_member_notes(spec),
             *_dependency_notes(spec),
-            *_later_notes(name),
+            *_later_notes(name, can_return="ca_keys_deleted" not in warnings),
         ),
         warnings=tuple(
             Problem(field="accept", code=code, text=text, can_accept=True)
@@ -224,14 +224,12 @@ def _dependency_notes(spec: ClusterSpec) -> Iterator[Text]:
         yield say("The members no longer need the discovery service.")
 
 
-def _later_notes(name: str) -> Iterator[Text]:
+def _later_notes(name: str, *, can_return: bool) -> Iterator[Text]:
     yield say(
         "The snapshots no longer expire. The name {name} and the ports stay reserved "
         "until the members and their data are removed from the hosts.",
         name=name,
     )
-    yield say(
-        "Afterwards, you can monitor it as an external cluster (etcdpanel cluster "
-        "connect), or an admin can take it back (etcdpanel cluster take-over {name}).",
-        name=name,
-    )
+    yield say("Afterwards, you can connect it as an external cluster.")
+    if can_return:
+        yield say("An admin can also take it back, from the page of one of its hosts.")

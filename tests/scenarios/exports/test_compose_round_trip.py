@@ -53,6 +53,11 @@ def compose(file, *arguments):
     assert done.returncode == 0, done.stderr
 
 
+def stop(panel, name):
+    consent = ("--confirm", name, "--accept", "breaks_quorum")
+    panel.manage("stop_cluster", name, *consent, "--wait")
+
+
 def cluster_id(endpoint):
     found = etcdctl_until_success(endpoint, "get", "nothing")
     return format(found["header"]["cluster_id"], "x")
@@ -85,7 +90,7 @@ def text(discovery_panel, name, page):
 
 @pytest.fixture
 def stopped(discovery_panel, name, page):
-    discovery_panel.driven.manage("stop_cluster", name, "--confirm", name, "--wait")
+    stop(discovery_panel.driven, name)
 
 
 def test_exported_cluster_keeps_its_data_and_cluster_id(
@@ -117,7 +122,7 @@ def test_the_instructions_end_with_a_cluster_that_the_panel_leaves_alone(
     def handed_over():
         return panel.get("/hosts/docker/")["handed_over"]
 
-    panel.manage("stop_cluster", name, "--confirm", name, "--wait")
+    stop(panel, name)
     compose(file, "up", "--detach")
     try:
         etcdctl_until_success(endpoint, "put", "written", "after")
