@@ -56,7 +56,7 @@ def preview_hand_over(name: str) -> HandOverView:
     if spec.has_certificates and not destinations:
         warnings["ca_keys_deleted"] = _describe_key_loss(name)
     if _depends_on_panel_login(cluster):
-        warnings["panel_login_deleted"] = _describe_login_loss(spec)
+        warnings["panel_login_deleted"] = _describe_login_loss(name)
     return HandOverView(
         name=name,
         generation=cluster.generation,
@@ -141,19 +141,12 @@ def _depends_on_panel_login(cluster: Cluster) -> bool:
     return AuthObservation.objects.filter(cluster=cluster, state__enabled=True).exists()
 
 
-def _describe_login_loss(spec: ClusterSpec) -> Text:
-    if spec.has_certificates:
-        return say(
-            "Authentication is on, and the panel's own access as root ends. Unless you "
-            "know the password of a user with the role root, first issue a certificate "
-            "for root: etcdpanel certificate issue {name} root FOLDER",
-            name=spec.name,
-        )
+def _describe_login_loss(name: str) -> Text:
     return say(
-        "Authentication is on, and the panel deletes the password that only it knows. "
-        "Unless you know the password of a user with the role root, first set one: "
-        "etcdpanel etcd-user set {name} root --set-password",
-        name=spec.name,
+        "Authentication is on, and the panel deletes its own credentials, which may be "
+        "the only ones with the role root. Unless you can log in with that role, first "
+        "add such a user (etcdpanel etcd-user add {name} admin --role root).",
+        name=name,
     )
 
 

@@ -137,7 +137,7 @@ def test_the_instructions_end_with_a_cluster_that_the_panel_leaves_alone(
         compose(file, "down")
         if status == 202:
             retry = f"/operations/{answer['operation']}/retry/"
-            assert panel.ask("POST", retry)[1]["code"] == "cluster_gone"
+            assert panel.ask("POST", retry)[0] == 409
         body = discovery_panel.body("static", "docker", name)
         assert panel.ask("POST", "/clusters/", body)[0] == 400
 

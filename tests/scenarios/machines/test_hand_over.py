@@ -36,7 +36,10 @@ def test_members_keep_serving_and_nothing_reuses_them(site, tmp_path, monkeypatc
     app, endpoints = issue(panel, name, "client"), site.endpoints(name)
     add_user(panel, name, "app", PASSWORD, prefix="key-")
     enable_auth(panel, name)
-    root, snapshot = issue(panel, name, "root"), take_snapshot(panel, name)
+    (tmp_path / "password").write_text(PASSWORD)
+    as_root = ("--role", "root", "--password-file", str(tmp_path / "password"))
+    panel.manage("add_etcd_user", name, "admin", *as_root)
+    root, snapshot = issue(panel, name, "admin"), take_snapshot(panel, name)
     objects = {machine.name: machine.leftovers(name) for machine in site.machines}
     preview = json.loads(
         panel.manage("disconnect_cluster", name, "--dry-run", "--json")
