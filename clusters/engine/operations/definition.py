@@ -104,6 +104,8 @@ def _store_clone_source(operation: Operation, record: StepRecord) -> None:
     for encrypted in source.values_list("sealed_login", flat=True):
         if encrypted:
             clone.update(sealed_login=encrypted)
+
+
 def _forget_cluster(operation: Operation) -> None:
     clusters = Cluster.objects.filter(operations=operation)
     # Destinations must still get its last revocations.

@@ -7,7 +7,7 @@ from django.db import migrations, models
 class Migration(migrations.Migration):
     """Adds a table."""
 
-    dependencies = (("clusters", "0085_stop_and_start"),)
+    dependencies = (("clusters", "0086_step_observations"),)
 
     operations = (
         migrations.CreateModel(
