@@ -74,7 +74,9 @@ def test_systemd_export_has_one_unit_per_member(cluster):
         f"demo-etcd{number}.service" for number in (1, 2, 3)
     ]
     assert shown.text.startswith("# demo-etcd1.service\n# The panel's own containers")
-    assert "first pause automatic repair" in shown.text.partition("[Unit]")[0]
+    header = shown.text.partition("[Unit]")[0]
+    assert "etcdpanel cluster stop demo" in header
+    assert header.endswith("etcdpanel cluster disconnect demo\n")
 
 
 def test_zone_without_a_domain_has_client_records(cluster):

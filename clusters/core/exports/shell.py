@@ -48,9 +48,9 @@ def export_commands(
 def container_notice(spec: ClusterSpec) -> tuple[str, ...]:
     """Return the header that explains how to reuse the members' names and data."""
     return (
-        f"# First stop the panel's members: etcdpanel cluster stop {spec.name}",
-        "# Their containers have these names: remove them, but not their volumes. Data",
-        "# in the volumes is reused.",
+        "# The panel's own containers have these names.",
+        f"# First stop them: etcdpanel cluster stop {spec.name}",
+        "# Then remove them, but not their volumes, whose data is reused.",
     )
 
 
@@ -72,7 +72,7 @@ def last_command(spec: ClusterSpec) -> str:
 def hand_over_notice(spec: ClusterSpec) -> tuple[str, ...]:
     if spec.capabilities.local:
         return (
-            "# To keep the data, export a clone on a Docker or systemd host instead:",
+            "# To keep the data, export a clone on a Docker or systemd host:",
             f"# {last_command(spec)}",
         )
     return (

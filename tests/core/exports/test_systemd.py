@@ -22,10 +22,12 @@ def test_process_unit_has_its_own_user_and_state_directory():
                     "# panel's folder until the cluster is deleted there. The panel's"
                     " own processes"
                 ),
-                "# use the same ports: first pause automatic repair, then stop them.",
+                "# the same ports, so first stop them: etcdpanel cluster stop a",
                 "#",
                 "# Put it into /etc/systemd/system, then start it:",
                 "#   systemctl enable --now a-etcd1",
+                "# To keep the data, export a clone on a Docker or systemd host:",
+                "# etcdpanel cluster clone a NEW-NAME --host HOST",
                 "[Unit]",
                 "Description=etcd 3.6.17: etcd1 of a",
                 "Documentation=https://etcd.io/docs/",
