@@ -33,6 +33,7 @@ def run(driven, name, *arguments):
 def test_the_restore_page_clones_a_cluster_without_snapshots(chromium, panel):
     driven, name, tab = create_with_keys(chromium, panel)
     page = tab.open(f"/clusters/{name}/restore/")
+    expect(page.get_by_text("The members stop for a few seconds.")).to_be_visible()
     page.get_by_text("Copy it to a new cluster").click()
     expect(page.locator("#restore-new")).to_contain_text("gets 7 keys")
     expect(page.get_by_role("alert")).to_have_count(0)

@@ -14,6 +14,7 @@ from tests import dependencies
 from tests.browser.conftest import ETCD_MINOR_VERSION, Tab
 from tests.browser.test_end_to_end import PanelAddress, log_in, wait_for_success
 from tests.browser.test_pages import TOO_WIDE
+from tests.scenarios.changes import submit_and_wait
 from tests.scenarios.panels import PanelClient, ports, unique
 
 # The visible text outside the elements that a selector matches.
@@ -75,12 +76,13 @@ def remove_members(name, *members):
             process.kill()
 
 
-def test_a_copy_offers_a_clone_and_an_unused_prefix_is_refused(shop):
+def test_a_copy_offers_a_clone_and_an_unused_prefix_is_refused(shop, panel):
     tab, name, etcd, _ = shop
     etcd.put("/app/1", "")
     page = tab.open(f"/clusters/{name}/restore/?goal=copy&when=newest")
     page.get_by_role("link", name="Clone…").click()
     expect(page.get_by_role("heading", level=1)).to_have_text(f"Clone {name}")
+    submit_and_wait(PanelClient(panel), "POST", f"/clusters/{name}/snapshots/")
     page = tab.open(f"/clusters/{name}/restore/?goal=keys&prefix=app/")
     expect(page.get_by_role("button", name="Restore the keys")).to_be_disabled()
 

@@ -26,13 +26,13 @@ from clusters.core.backups.restore_settings import UNCHANGED, RestoreSettings
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.operation import OperationKind
 from clusters.models.takeovers import require_not_taken_over
-from clusters.queries.backups.clone import (
+from clusters.queries.backups.restore_preview import RestorePreview, preview_request
+from clusters.queries.clone import (
     build_clone_request,
     clone_notes,
     find_final_snapshot,
     predict_snapshot,
 )
-from clusters.queries.backups.restore_preview import RestorePreview, preview_request
 from clusters.queries.cluster_rows import observed_facts
 
 

@@ -14,7 +14,7 @@ from clusters.actions.lookup import find_cluster
 from clusters.core.backups.key_counts import describe_new_cluster_keys
 from clusters.core.backups.restore_settings import UNCHANGED
 from clusters.core.errors import ConflictError, SpecError
-from clusters.queries.backups.clone import clone_notes, predict_snapshot
+from clusters.queries.clone import clone_notes, predict_snapshot
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
 from clusters.web.backups.restore import form_error_context

@@ -122,6 +122,7 @@ HELPERS = {
     # These only read, after a preview or a policy has checked the role.
     *("preview_listed_recovery", "read_in_place", "read_past_in_place"),
     # These only read, and check the role.
+    *("list_returning_keys", "check_source", "count_source_keys", "preview_clone"),
     *("count_keys_now", "count_selected_keys", "find_last_delete", "list_past_deletes"),
     *("preview_past_in_place", "preview_undo", "read_undo", "read_unknown_auth"),
     "read_client_example",
