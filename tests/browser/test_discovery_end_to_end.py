@@ -182,7 +182,8 @@ def get_token(page):
             break
 
 
-def test_cluster_bootstraps_through_a_one_click_store(tab, names):
+@pytest.mark.parametrize("is_named", [False, True], ids=["one click", "named"])
+def test_cluster_bootstraps_through_a_store_from_its_form(tab, names, is_named):
     cluster = names("clicked")
     page = tab.open("/clusters/new/")
     page.get_by_role("checkbox", name="docker").uncheck()
@@ -190,7 +191,13 @@ def test_cluster_bootstraps_through_a_one_click_store(tab, names):
     page.get_by_label("Name", exact=True).fill(cluster)
     fill_ports(page, ports())
     choose(page, "Own discovery store, v3")
-    page.get_by_role("button", name="Create one now").click()
+    if is_named:
+        page.get_by_role("button", name="Choose its name and ports…").click()
+        page.wait_for_url("**/stores/new/*")
+        page.fill("#id_name", store_name := names("named"))
+        create(page, store_name)
+    else:
+        page.get_by_role("button", name="Create one now").click()
     ready = page.locator("#store-choice").get_by_text("is ready.")
     expect(ready).to_be_visible(timeout=LONG_TIMEOUT_MS)
     expect(page.get_by_label("Name", exact=True)).to_have_value(cluster)
