@@ -171,8 +171,9 @@ def pair_settings(
         old = current[THRESHOLDS].get(name)
         new = wanted.get(THRESHOLDS, {}).get(name, default if old is None else old)
         yield f"{THRESHOLDS}.{name}", old, new if is_on else None
-    for name in (WINDOW, PROTECTED):
-        yield name, current[name], wanted.get(name, current[name])
+    yield WINDOW, current[WINDOW], wanted.get(WINDOW, current[WINDOW])
+    is_protected = current.get(PROTECTED, False)
+    yield PROTECTED, is_protected, wanted.get(PROTECTED, is_protected)
 
 
 def _pair_nested(
