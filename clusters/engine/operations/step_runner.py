@@ -92,9 +92,10 @@ class StepRunner:
     def _join_networks(self) -> None:
         """Join the network at each claim, since any worker's container may get one.
 
-        It skips hosts whose join step is still open, or whose leave step is ready.
+        It skips hosts whose join step is still open. A removal needs the network only
+        for its final snapshot.
         """
-        done = self._done_keys()
+        needs_members = any(r.kind == StepKind.COPY_FIRST for r in self._open_records())
         outside = {
             record.host
             for record in self.records
@@ -102,7 +103,7 @@ class StepRunner:
                 record.kind == StepKind.JOIN_NETWORK
                 and record.state in OPEN_STEP_STATES
             )
-            or (record.kind == StepKind.LEAVE_NETWORK and done.issuperset(record.needs))
+            or (record.kind == StepKind.LEAVE_NETWORK and not needs_members)
         }
         join_networks(self.spec, self.backends, except_on=outside)
 
