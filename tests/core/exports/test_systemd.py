@@ -19,8 +19,8 @@ def test_process_unit_has_its_own_user_and_state_directory():
                     " stays in the"
                 ),
                 (
-                    "# panel's folder until the cluster is deleted there. The panel's"
-                    " own processes"
+                    "# panel's folder until the cluster is deleted there. Its"
+                    " processes use"
                 ),
                 "# the same ports, so first stop them: etcdpanel cluster stop a",
                 "#",

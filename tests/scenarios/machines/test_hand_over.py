@@ -23,11 +23,16 @@ def check_host(site, host):
     return site.client.get(path)
 
 
+def list_objects(machine, name):
+    """Ignore the padding of columns, which depends on the machine's other units."""
+    return {" ".join(line.split()) for line in machine.leftovers(name)}
+
+
 def assert_left_alone(site, name, objects):
     for machine in site.machines[:3]:
         host = check_host(site, machine.name)
         assert (host["handed_over"], host["orphans"]) == ([name], [])
-        assert set(objects[machine.name]) <= set(machine.leftovers(name))
+        assert objects[machine.name] <= list_objects(machine, name)
 
 
 def test_members_keep_serving_and_nothing_reuses_them(site, tmp_path, monkeypatch):
@@ -40,7 +45,7 @@ def test_members_keep_serving_and_nothing_reuses_them(site, tmp_path, monkeypatc
     as_root = ("--role", "root", "--password-file", str(tmp_path / "password"))
     panel.manage("add_etcd_user", name, "admin", *as_root)
     root, snapshot = issue(panel, name, "admin"), take_snapshot(panel, name)
-    objects = {machine.name: machine.leftovers(name) for machine in site.machines}
+    objects = {machine.name: list_objects(machine, name) for machine in site.machines}
     preview = json.loads(
         panel.manage("disconnect_cluster", name, "--dry-run", "--json")
     )
