@@ -138,7 +138,7 @@ def _comments(spec: ClusterSpec, command: str, where: list[str]) -> tuple[str, .
         )
     stop = say("First stop the panel's members, which use the same ports:")
     last = say(
-        "Once the members serve, have the panel let go. Do not delete the cluster "
+        "Once the members serve, disconnect the cluster in the panel. Do not delete it "
         "there, which deletes its data."
     )
     if spec.capabilities.local:

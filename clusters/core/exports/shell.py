@@ -76,8 +76,8 @@ def hand_over_notice(spec: ClusterSpec) -> tuple[str, ...]:
             f"# {last_command(spec)}",
         )
     return (
-        "# Once the members serve, have the panel let go. Do not delete the cluster",
-        f"# there, which deletes its data. Run: {last_command(spec)}",
+        "# Once the members serve, do not delete the cluster in the panel, which",
+        f"# deletes its data. Instead, run: {last_command(spec)}",
     )
 
 

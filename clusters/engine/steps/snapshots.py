@@ -233,7 +233,7 @@ def _reason(job: Job) -> SnapshotReason:
     for reason in (SnapshotReason.AFTER_RESTORE, SnapshotReason.ANALYSIS):
         if request.get(reason):
             return reason
-    if kind == OperationKind.SNAPSHOT:
+    if kind == OperationKind.SNAPSHOT or "hand_over" in request:  # nothing is deleted
         return SnapshotReason.SCHEDULED if via == Via.PANEL else SnapshotReason.MANUAL
     return _REASONS.get(kind, SnapshotReason.BEFORE_CHANGE)
 

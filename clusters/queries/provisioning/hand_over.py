@@ -175,7 +175,8 @@ def _tls_notes(
 
 
 def _member_notes(spec: ClusterSpec) -> Iterator[Text]:
-    if stopped := [member for member in spec.members if member.is_stopped]:
+    for host in dict.fromkeys(m.host for m in spec.members if m.is_stopped):
+        stopped = [member for member in spec.on(host) if member.is_stopped]
         instances = [spec.instance(member) for member in stopped]
         names = " ".join(instances)
         command = (
@@ -185,9 +186,10 @@ def _member_notes(spec: ClusterSpec) -> Iterator[Text]:
             units = " ".join(map(unit_name, instances))
             command = f"systemctl enable --now --no-block {units}"
         yield say(
-            "These members stay stopped: {names}. Unless an export replaces them, "
-            "start each on its host: `{command}`",
-            names=", ".join(f"{member.name} ({member.host})" for member in stopped),
+            "These members on {host} stay stopped: {names}. Unless an export replaces "
+            "them, start them there: `{command}`",
+            host=host,
+            names=", ".join(member.name for member in stopped),
             command=command,
         )
     if unreachable := preview_removal(spec.name).unreachable:
