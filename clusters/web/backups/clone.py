@@ -10,11 +10,11 @@ from django.views.decorators.http import require_http_methods
 
 from clusters import actions
 from clusters.actions.backups.clone import check_source, count_source_keys
-from clusters.actions.lookup import find_cluster
 from clusters.core.backups.key_counts import describe_new_cluster_keys
 from clusters.core.backups.restore_settings import UNCHANGED
 from clusters.core.errors import ConflictError, SpecError
 from clusters.queries.clone import clone_notes, predict_snapshot
+from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
 from clusters.web.backups.restore import form_error_context

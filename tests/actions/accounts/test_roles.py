@@ -121,8 +121,9 @@ HELPERS = {
     "parse_time",
     # These only read, after a preview or a policy has checked the role.
     *("preview_listed_recovery", "read_in_place", "read_past_in_place"),
+    *("check_source", "count_source_keys", "preview_clone"),
     # These only read, and check the role.
-    *("list_returning_keys", "check_source", "count_source_keys", "preview_clone"),
+    "list_returning_keys",
     *("count_keys_now", "count_selected_keys", "find_last_delete", "list_past_deletes"),
     *("preview_past_in_place", "preview_undo", "read_undo", "read_unknown_auth"),
     "read_client_example",
