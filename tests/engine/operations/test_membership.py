@@ -9,6 +9,7 @@ from clusters.engine.steps import stuck_members
 from clusters.models import Operation, StepRecord
 from clusters.queries import ChangeRequest
 from tests.engine.conftest import ACTOR
+from tests.engine.members.test_stop_start import CONSENT
 from tests.up.panels import until
 
 V2 = {"bootstrap": "discovery_v2", "version": "3.5.36"}
@@ -175,6 +176,15 @@ def test_upgrade_shows_each_members_new_version(form, change):
     expected = reached("stopped", "started", "joined")
     assert milestones(done) == dict.fromkeys(NAMES, expected)
     assert {row.version for row in done.membership} == {"3.6.17"}
+
+
+def test_cluster_stop_and_start_have_rows(cluster, change):
+    stopped = change("stop_cluster", **CONSENT)
+    assert milestones(stopped) == dict.fromkeys(NAMES, reached("stopped"))
+    assert not leaders(stopped)
+    started = change("start_cluster")
+    assert milestones(started) == dict.fromkeys(NAMES, reached("started", "joined"))
+    assert len(leaders(started)) == 1
 
 
 def test_planned_steps_reach_nothing(cluster, finish):
