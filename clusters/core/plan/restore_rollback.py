@@ -59,7 +59,7 @@ def plan_restore_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         member_step(m, StepKind.AWAIT_MEMBER, say("the member must serve again"))
         for m in awaited
     ]
-    policies = restart_policy_steps(spec, intact)
+    policies = restart_policy_steps(spec, started)
     restored = {(old.member, old.host) for old in spec.old_data if not old.since}
     vanished = [
         member_step(m, StepKind.REMOVE_MEMBER, cause)
