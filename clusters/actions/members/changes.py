@@ -1,6 +1,7 @@
 """Request changes to the members of a running cluster."""
 
 from collections.abc import Collection
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -25,6 +26,7 @@ from clusters.actions.submission import (
     run_idempotent,
 )
 from clusters.actions.tls.stages import create_new_authority, require_supplied_ca_stored
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
@@ -215,8 +217,8 @@ def _change(
             problems = with_advice(cluster.name, found.problems)
             require_accepted(actor, problems, request["accept"])
         except SpecError as error:  # one refusal names all that the request lacks
-            if all(problem.can_accept for problem in error.problems):
-                raise SpecError([*error.problems, *unconfirmed]) from None
+            if unconfirmed and all(problem.can_accept for problem in error.problems):
+                raise _with_confirmation(error, found.word) from None
             raise
         require_previewed_plan(found.fingerprint, previewed)
         if unconfirmed:
@@ -286,6 +288,13 @@ def require_previewed_plan(fingerprint: str, previewed: str) -> None:
             code="plan_changed",
             advice=say("Review the updated plan, then confirm again."),
         )
+
+
+def _with_confirmation(error: SpecError, word: str) -> SpecError:
+    """Extend the last warning's text; programs depend on the list of codes."""
+    *others, last = error.problems
+    also = say("It must also be confirmed: --confirm {name}", name=word)
+    return SpecError([*others, replace(last, text=join_sentences(last.text, also))])
 
 
 def _confirmation_problems(found: MemberChange, confirm: str) -> list[Problem]:

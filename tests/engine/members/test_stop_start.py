@@ -93,10 +93,11 @@ def test_a_start_recreates_what_was_pruned(stopped, world, change):
 
 
 def test_one_refusal_names_the_warning_and_the_confirmation(cluster, change):
-    both = ["breaks_quorum", "not_confirmed"]
-    assert get_rejection_codes("stop_cluster") == both
     change("stop", "etcd1")
-    assert get_rejection_codes("stop", "etcd2") == both
+    for kind, member in (("stop_cluster", ""), ("stop", "etcd2")):
+        assert get_rejection_codes(kind, member) == ["breaks_quorum"]
+        with pytest.raises(SpecError, match="--confirm a"):
+            change(kind, member)
 
 
 def test_members_stop_one_by_one_and_the_schedule_saves_their_volumes(
