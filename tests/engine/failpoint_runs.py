@@ -163,6 +163,7 @@ NO_RETRY_NEEDED = {
 # Until the members' new state is committed, a retry recreates each of them again, and
 # it takes its own snapshot first.
 REPEATED_ON_RETRY = {
+    StepKind.RECORD_HAND_OVER,  # a retry replaces the record with a newer one
     # A retry of free_space defragments every member again.
     *(StepKind.DEFRAGMENT, StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES),
     StepKind.SAVE_RUNNING_DATA,
@@ -634,7 +635,7 @@ class FailpointRuns:
         assert (operation.state, operation.owner) == ("succeeded", "")
         assert self.things_of(name) == self.things
         rows = Cluster.objects.filter(name=name)
-        assert rows.count() == (self.kind not in REMOVAL_STEPS)
+        assert rows.count() == (not operation.rules.removes)
         tokens = DiscoveryToken.objects.filter(cluster_name=name)
         states = list(tokens.values_list("state", flat=True))
         assert states == (["used"] if self.kind in REGISTRY_STEPS else [])
@@ -652,7 +653,8 @@ class FailpointRuns:
         assert often == 1 or (often == 2 and self.kind in REPEATED_ON_RETRY), done
         is_there = operation.kind not in {"create", "delete"}
         assert self.things_of(name) == (self.things if is_there else [])
-        assert Cluster.objects.filter(name=name).count() == is_there
+        is_known = is_there and not operation.rules.removes
+        assert Cluster.objects.filter(name=name).count() == is_known
         held = DiscoveryToken.objects.filter(cluster_name=name, state="in_use")
         assert not held.exists()
 

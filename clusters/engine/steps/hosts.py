@@ -8,6 +8,7 @@ from clusters.engine.job import Job
 from clusters.engine.preflight import check_host
 from clusters.engine.steps.base import StepHandler, evaluate_findings
 from clusters.models import Cluster, Observation, Operation
+from clusters.models.operation import OperationKind
 
 
 class CheckHost(StepHandler):
@@ -35,8 +36,9 @@ class ForgetCluster(StepHandler):
         if cluster and (adopted := cluster.adopted.get("objects")):
             result["adopted"] = adopted
         message = say("the configuration was deleted and its ports released")
-        is_handed_over = Operation.objects.get(pk=job.operation).is_hand_over
-        if is_handed_over:
+        operation = Operation.objects.get(pk=job.operation)
+        is_handed_over = operation.kind == OperationKind.DISCONNECT
+        if operation.is_hand_over:
             message = say("the configuration was deleted; the ports stay reserved")
         if cluster and (is_handed_over or cluster.epoch):  # see get_handed_over_uuids
             result["cluster_uuid"] = str(cluster.pk)
