@@ -11,7 +11,7 @@ from tests.routes.rows import (  # isort: skip
 COMPOSE_FILE = "services: {etcd1: {image: quay.io/coreos/etcd:v3.6.17}}"
 _IMPORT = {"compose": COMPOSE_FILE, "name": "b"}
 _CONNECT = {"endpoints": "http://127.0.0.1:9", "intent": "save"}
-_HAND_OVER = {"confirm": "a", "accept": ["hand_over"]}
+_HAND_OVER = {"confirm": "a", "accept": ["hand_over", "ca_keys_deleted"]}
 _WINDOW = {"start": "1:00", "end": "2:00"}
 
 row = section(CLUSTER_PAGE, external=External.NOT_MANAGED)
