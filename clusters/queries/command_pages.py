@@ -37,6 +37,7 @@ _BY_COMMAND = {
     "cluster create": CommandPage("cluster_create", say("Create cluster")),
     "cluster delete": CommandPage("cluster_delete", say("Delete…")),
     "cluster disconnect": CommandPage("cluster_disconnect", say("Disconnect…")),
+    "cluster export": CommandPage("cluster_settings", say("Open the Settings tab")),
     "cluster repair-commands": CommandPage(
         "cluster_repair_commands", say("Repair commands")
     ),

@@ -1,7 +1,11 @@
 """Hosts as candidates for placing members."""
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
+
+from django.db.models import TextField
+from django.db.models.functions import Cast
 
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.default_host import choose_default_host
@@ -11,6 +15,8 @@ from clusters.core.request import HostCandidate
 from clusters.core.spec import LOCAL_KINDS, HostKind
 from clusters.models import HandedOverCluster, Host, PortLease
 from clusters.models.machines import machine_keys
+
+_NUMBER = re.compile(r"[0-9]+")
 
 
 def host_candidates() -> dict[str, HostCandidate]:
@@ -44,9 +50,16 @@ class _LeasedPorts(Mapping[int, str]):
 
     @cached_property
     def _clusters(self) -> dict[int, str]:
-        rows = PortLease.objects.filter(host__in=self._host_ids)
-        leased = dict(rows.values_list("port", "member__cluster__name"))
-        return HandedOverCluster.ports_on(self._host_ids) | leased
+        leases = PortLease.objects.filter(host__in=self._host_ids)
+        reserved = HandedOverCluster.objects.filter(host__in=self._host_ids).order_by()
+        # One query: as text, a lease has one port and a reservation has a list.
+        rows = leases.values_list("member__cluster__name", Cast("port", TextField()))
+        lists = reserved.values_list("name", Cast("ports", TextField()))
+        return {
+            int(port): name
+            for name, ports in rows.union(lists, all=True)
+            for port in _NUMBER.findall(ports)
+        }
 
     def __getitem__(self, port: int) -> str:
         return self._clusters[port]

@@ -2,6 +2,8 @@
 
 from itertools import count
 
+from django.db.models import Value
+
 from clusters.core.errors import Problem
 from clusters.core.text import say
 from clusters.models import Cluster, HandedOverCluster, Store
@@ -15,7 +17,13 @@ def name_problems(name: str, *, has_members: bool = False) -> tuple[Problem, ...
     A cluster that already `has_members` may use the name of one that was handed over.
     """
     if not Cluster.objects.filter(name=name).exists():
-        return _store_problems(name) or (() if has_members else _reservations(name))
+        # One query: a store has no host here.
+        stores = Store.objects.filter(name=name).order_by().values_list(Value(""))
+        reserved = HandedOverCluster.objects.filter(name=name).order_by()
+        hosts = sorted(h for (h,) in stores.union(reserved.values_list("host__name")))
+        if "" in hosts:
+            return _store_problems(name)
+        return _reservation_problems(name, hosts) if hosts and not has_members else ()
     text = say("A cluster named {name} already exists. Choose another name.", name=name)
     return (Problem(field="name", code="name_taken", text=text),)
 
@@ -24,11 +32,8 @@ def is_taken(name: str) -> bool:
     return bool(name_problems(name))
 
 
-def _reservations(name: str) -> tuple[Problem, ...]:
+def _reservation_problems(name: str, hosts: list[str]) -> tuple[Problem, ...]:
     """Reject a name that a new cluster would share with volumes and a network."""
-    rows = HandedOverCluster.objects.filter(name=name).order_by("host__name")
-    if not (hosts := list(rows.values_list("host__name", flat=True))):
-        return ()
     text = say(
         "The cluster {name} was handed over, and its members or data are still on "
         "{hosts}. Choose another name. An admin can also take that cluster back "
@@ -41,8 +46,6 @@ def _reservations(name: str) -> tuple[Problem, ...]:
 
 def _store_problems(name: str) -> tuple[Problem, ...]:
     """Reject a store's name, since members may use it as a host name."""
-    if not Store.objects.filter(name=name).exists():
-        return ()
     text = say("A discovery store named {name} already exists.", name=name)
     return (Problem(field="name", code="name_taken", text=text),)
 
