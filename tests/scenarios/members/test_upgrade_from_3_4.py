@@ -184,7 +184,7 @@ def test_cluster_that_the_panel_probes_without_credentials(driven, name, size):
         etcdctl(endpoints(driven, name)[0], *words)
     driven.await_check(name)
     flags = ("--accept", "upgrade_with_auth", *SINGLE, name)
-    body = {"version": version("3.5"), "no_snapshot": True, "confirm": name}
+    body = {"version": version("3.5"), "snapshot": False, "confirm": name}
     body["accept"] = ["upgrade_with_auth", "breaks_quorum"]
     _, answer = driven.ask("POST", f"/clusters/{name}/upgrade/", body)
     done = driven.ended(answer["operation"])
