@@ -122,7 +122,7 @@ def new_store_links(request: HttpRequest, operation: OperationProgress) -> list[
         return [Link(words=_("Back to the new cluster"), address=address)]
     if (operation.kind, operation.state) != _CREATED:
         return []
-    stores = Store.objects.filter(cluster__operations=operation.id)
+    stores = Store.objects.filter(cluster__operations=UUID(operation.id))
     return [
         Link(
             words=_("Create a cluster with this store"),
