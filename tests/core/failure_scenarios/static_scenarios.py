@@ -161,7 +161,7 @@ def data_that_answered_health_on_3_4(bench, stores):
     old = bench.start(flags | {"logger": "zap"}, line="3.4").wait_for_log(READY)
     http_request(f"{flags['advertise_client_urls']}/health", method="GET")
     old.stop()
-    bench.start(flags, line="3.5").wait_for_log('"to":"3.5"').stop()
+    bench.start(flags, line="3.5").wait_for_log("cluster version is updated").stop()
     return bench.start(flags).ends().captured_log()
 
 
