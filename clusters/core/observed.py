@@ -52,6 +52,11 @@ class ObservedObject:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class ForeignProgram(ObservedObject):
+    """A unit or process that uses a volume, but does not prevent its removal."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedVolume(ObservedObject):
     """A member's data volume.
 

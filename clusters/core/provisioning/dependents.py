@@ -11,6 +11,7 @@ from clusters.core.text import NOTHING, Text, say
 FIND_DEPENDENTS = "find_dependents"
 CONTAINERS_ATTACHED = "containers_attached"
 VOLUME_IN_USE = "volume_in_use"
+DATA_IN_USE = "data_in_use"
 # The remedy of a delete that found the cluster running from an export. It has no retry:
 # that would erase the data once those members are down.
 DISCONNECT = "disconnect"
@@ -23,12 +24,13 @@ class Dependent:
 
     It uses the `volume`, or else the cluster's own network. With `may_be_export`, it is
     part of a Compose project or has a member's name. `member_of` is the other cluster
-    that it is a member of.
+    that it is a member of. With `blocks_removal`, the host cannot remove the volume.
     """
 
     name: str
     host: str
     volume: str = ""
+    blocks_removal: bool = False
     is_running: bool = True
     may_be_export: bool = False
     member_of: str = ""
@@ -45,14 +47,25 @@ def find_attached(found: Sequence[Dependent]) -> list[Dependent]:
 
 
 def dependent_problems(name: str, found: Sequence[Dependent]) -> list[Problem]:
-    """Return the error for volumes in use, and the warning about attached containers.
+    """Return the problems of volumes in use, and of attached containers.
 
-    Docker removes a network despite stopped containers, so they are only advisory.
+    What does not make the removal fail is only advisory, because such deletes have
+    always succeeded: stopped containers on the network, and foreign units or processes.
     """
     problems = []
-    if any(one.volume for one in found):
+    if any(one.blocks_removal for one in found):
         text = join_sentences(*explain_volumes_in_use(name, found))
         problems.append(Problem(field="name", code=VOLUME_IN_USE, text=text))
+    elif any(one.volume for one in found):
+        advice = advise_disconnect(name) if may_run_from_export(found) else NOTHING
+        problem = Problem(
+            field="accept",
+            code=DATA_IN_USE,
+            text=join_sentences(describe_data_in_use(found), advice),
+            can_accept=True,
+            is_advisory=True,
+        )
+        problems.append(problem)
     if attached := find_attached(found):
         effect = say(
             "If you accept this (etcdpanel cluster delete {name} --accept "
@@ -89,6 +102,15 @@ def describe_stranded(names: Sequence[str]) -> Text:
         names=format_names(names),
     )
     return text if names else NOTHING
+
+
+def describe_data_in_use(found: Sequence[Dependent]) -> Text:
+    users = [one for one in found if one.volume]
+    return say(
+        "The delete erases {volumes}, although that data is in use by {users}.",
+        volumes=format_names(one.volume for one in users),
+        users=format_names(f"{one.name} ({one.host})" for one in users),
+    )
 
 
 def explain_volumes_in_use(name: str, found: Sequence[Dependent]) -> tuple[Text, Text]:

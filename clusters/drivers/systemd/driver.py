@@ -10,6 +10,7 @@ from clusters.core.hosts import systemd_layout as layout
 from clusters.core.hosts.instance_config import InstanceConfig
 from clusters.core.labels import is_created_by
 from clusters.core.observed import (
+    ForeignProgram,
     HostFacts,
     ObservedImage,
     ObservedInstance,
@@ -134,7 +135,8 @@ class SystemdDriver(PathProbeMixin):
     def _describe_user(self, user: str) -> ObservedObject:
         name = user.removeprefix(layout.UNIT_PREFIX).removesuffix(".service")
         found = self.find_instance(name) if layout.unit_name(name) == user else None
-        return found or ObservedObject(id=user, name=user)
+        kind = ObservedObject if user.startswith(volumes.MOUNT) else ForeignProgram
+        return found or kind(id=user, name=user)
 
     def free_bytes(self, volume: str) -> int | None:
         return volumes.free_bytes(self.shell, volume)

@@ -82,6 +82,8 @@ rm -rf --one-file-system "$gone"
 """,
 )
 
+# What `find_users` puts before the path of a file system that is mounted in a volume.
+MOUNT = "mount "
 # Units that name the folder, processes that have etcd's files open, and file systems
 # that are mounted in it. A process counts as its service, if it is that one's main one.
 _FIND_USERS = Script(

@@ -7,7 +7,7 @@ from typing import Any
 from clusters.core.errors import BackendError
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.names import instance_name
-from clusters.core.observed import ObservedInstance, RunState
+from clusters.core.observed import ForeignProgram, ObservedInstance, RunState
 from clusters.core.provisioning.dependents import Dependent
 from clusters.core.spec import ClusterSpec
 from clusters.drivers.base import networks_of
@@ -99,6 +99,7 @@ def _find_volume_users(
                 name=user.name,
                 host=host,
                 volume=name,
+                blocks_removal=not isinstance(user, ForeignProgram),
                 may_be_export=is_member or _COMPOSE_PROJECT in user.labels,
             )
 

@@ -25,13 +25,13 @@ class CheckRemoval(StepHandler):
             if not (_is_optional(job, host) and _is_known_unusable(job, host))
         }
         found, errors = find_dependents(job.spec, job.backends, volumes)
-        if not any(one.volume for one in found):  # which no waiting would change
+        if not any(one.blocks_removal for one in found):  # waiting would not help
             _require_answers(job, errors)
         return found
 
     def evaluate(self, job: Job, observed: tuple[Dependent, ...]) -> Outcome | None:
         name = job.spec.name
-        if any(one.volume for one in observed):
+        if any(one.blocks_removal for one in observed):
             why, advice = dependents.explain_volumes_in_use(name, observed)
             is_export = dependents.may_run_from_export(observed)
             remedy = dependents.DISCONNECT if is_export else ""
@@ -41,7 +41,10 @@ class CheckRemoval(StepHandler):
         if refusal := find_missing_consent(job, attached):
             return refusal
         note = dependents.describe_attached(name, attached) if attached else NOTHING
-        return Done(message=join_sentences(say("Nothing else uses its data."), note))
+        usage = say("Nothing else uses its data.")
+        if any(one.volume for one in observed):
+            usage = dependents.describe_data_in_use(observed)
+        return Done(message=join_sentences(usage, note))
 
 
 def find_missing_consent(job: Job, attached: list[Dependent]) -> Failed | None:

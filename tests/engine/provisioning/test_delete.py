@@ -8,7 +8,9 @@ import pytest
 from clusters import actions
 from clusters.actions.provisioning import dependents
 from clusters.core.errors import ConflictError
+from clusters.core.keyspace.wire import to_wire
 from clusters.core.plan import StepKind
+from clusters.core.provisioning.dependents import Dependent
 from clusters.engine.hosts.dependents import prepare_dependents_read
 from clusters.engine.operations import dispatch, executor
 from clusters.models import Cluster, Operation, Snapshot
@@ -334,3 +336,22 @@ def test_rest_and_the_command_ask_for_consent(cluster, world, api, manage, finis
     finish(Operation.objects.get(pk=started["operation"]))
     found = api.found(f"/operations/{started['operation']}/")
     assert [found["final_snapshot"]] == final_snapshots()
+
+
+def test_a_foreign_unit_on_the_data_stops_the_page_but_no_program(
+    admin,
+    api,  # noqa: F811
+    monkeypatch,
+):
+    unit = {"name": "a.service", "host": "m1", "volume": "data", "may_be_export": True}
+    read = SimpleNamespace(result=[to_wire(Dependent(**unit))])
+    monkeypatch.setattr(dependents, "_read", lambda rows: dict.fromkeys(rows, read))
+
+    page = admin.post("/clusters/a/delete/", {"confirm": "a"})
+
+    assert "disconnect the cluster instead" in page.text
+    assert page.root.one("input", name="accept", value="data_in_use")
+    assert not Operation.objects.filter(kind="delete").exists()
+    answer = api.send("DELETE", "/clusters/a/?confirm=a")
+    assert answer.status_code == 202
+    assert [one["code"] for one in answer.json()["warnings"]] == ["data_in_use"]

@@ -40,38 +40,30 @@ def test_cluster_gets_the_newest_etcd_and_returns_without_the_panel(site):
     site.assert_nothing_left(name)
 
 
-def test_a_delete_is_refused_while_something_else_uses_the_data(site):
+def test_a_delete_is_refused_for_a_mount_and_reports_other_users_of_the_data(site):
     name = site.create_cluster()
     machine = site.machine_of(name, "etcd3")
     data = data_dir(f"{name}-etcd3-data")
     before = [each.leftovers(name) for each in site.machines]
+    machine.run(f"mkdir {data}/more; mount -t tmpfs none {data}/more")
+    try:
+        status, answer = site.client.ask("DELETE", f"/clusters/{name}/?confirm={name}")
+        if status == 202:  # the hosts answered too late for the request
+            answer = site.client.ended(answer["operation"])
+    finally:
+        machine.run(f"umount {data}/more")
+    assert answer["code"] == "volume_in_use"
+    assert f"mount {data}/more" in str(answer)
+    assert [each.leftovers(name) for each in site.machines] == before
+
     unit = f"/etc/systemd/system/{name}-etcd3.service"
     reader = f"sh -c 'sleep 600 <\"$0$1\"; :' {data[:8]} {data[8:]}/member/snap/db"
-    for begin, end, words in (
-        (
-            f"printf '[Service]\\nReadWritePaths={data}\\n' >{unit}",
-            f"rm {unit}",
-            f"etcdpanel cluster disconnect {name}",
-        ),
-        (f"systemd-run --unit=reader {reader}", "systemctl stop reader", "sleep["),
-        (
-            f"mkdir {data}/more; mount -t tmpfs none {data}/more",
-            f"umount {data}/more",
-            f"mount {data}/more",
-        ),
-    ):
-        machine.run(begin)
-        try:
-            status, answer = site.client.ask(
-                "DELETE", f"/clusters/{name}/?confirm={name}"
-            )
-            if status == 202:  # the hosts answered too late for the request
-                answer = site.client.ended(answer["operation"])
-        finally:
-            machine.run(end)
-        assert answer["code"] == "volume_in_use"
-        assert words in str(answer)
-        assert [each.leftovers(name) for each in site.machines] == before
-
-    site.delete_cluster(name)
+    machine.run(f"printf '[Service]\\nReadWritePaths={data}\\n' >{unit}")
+    machine.run(f"systemd-run --unit=reader {reader}")
+    try:
+        done = site.delete_cluster(name)
+    finally:
+        machine.run(f"rm {unit}; systemctl stop reader")
+    log = str(site.client.events(done["id"]))
+    assert f"in use by {name}-etcd3.service ({machine.name}), sleep[" in log
     site.assert_nothing_left(name)
