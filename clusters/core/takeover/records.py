@@ -35,8 +35,7 @@ _NO_CHANGES = frozenset(
     {
         *("cluster.create", "cluster.import", "cluster.connect", "cluster.take_over"),
         *("cluster.restore_as_new", "cluster.export_keys", "cluster.disconnect"),
-        "cluster.clone",
-        "cluster.export_ca_keys",
+        *("cluster.clone", "cluster.export_ca_keys", "cluster.unprotect"),
     }
 )
 

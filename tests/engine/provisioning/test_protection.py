@@ -99,6 +99,16 @@ def test_rest_and_commands_protect_and_refuse(cluster, external, api, manage):  
     assert manage("delete_cluster", "a", "--confirm", "a").code == 0
 
 
+def test_a_cluster_that_was_taken_over_can_be_unprotected(cluster, delete, finish):
+    protect()
+    Cluster.objects.update(taken_over_by="another")
+    assert refusal(disconnect_cluster, "a", confirm="a") == "cluster_protected"
+
+    protect(protected=False)
+
+    assert finish(delete()).state == "succeeded"
+
+
 def test_a_protected_store_is_not_deleted(store):
     protect("meet")
 
