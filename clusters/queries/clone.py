@@ -12,6 +12,7 @@ from clusters.core.clients.advertising import find_open_address
 from clusters.core.errors import Problem, advisory_problem
 from clusters.core.etcd.releases import get_advisories, known_version
 from clusters.core.external.snapshots import describe_source
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.network.urls import is_loopback
 from clusters.core.provisioning.builder import available_releases
 from clusters.core.provisioning.versions import resolve_version
@@ -66,7 +67,11 @@ def predict_snapshot(source: Cluster) -> Snapshot:
 
 def find_final_snapshot(source: Cluster) -> Snapshot | None:
     """Return the snapshot that has all data of a stopped source, if it is intact."""
-    rows = Snapshot.objects.filter(key=source.final_snapshot, deleted_at=None)
+    # The members may have been run outside the panel since the stop.
+    reached = RevisionWatermark.from_facts(observed_facts(source)).revision
+    rows = Snapshot.objects.filter(
+        key=source.final_snapshot, deleted_at=None, manifest__revision__gte=reached
+    )
     row = rows.first() if source.to_spec().is_stopped else None
     return None if row is None or find_lost_keys([row]) else row
 

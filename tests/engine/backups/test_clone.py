@@ -11,7 +11,8 @@ from clusters.actions.backups.clone import preview_clone
 from clusters.core.backups.restore_settings import UNCHANGED, RestoreSettings
 from clusters.core.errors import ConflictError, PanelError
 from clusters.core.etcd.releases import MINOR_RELEASES
-from clusters.engine import failpoints, sweep
+from clusters.engine import failpoints, sweep, wiring
+from clusters.engine.health import full_check
 from clusters.engine.operations import dispatch
 from clusters.engine.steps import clone_source
 from clusters.models import AuditEntry, Cluster, Host, Operation, Snapshot
@@ -152,6 +153,19 @@ def test_a_stopped_source_is_cloned_and_stays_stopped(source, finish, has_snapsh
     assert get_revision("b") == revision
     assert Snapshot.objects.count() == before + (not has_snapshot)
     assert Cluster.objects.get(name="a").to_spec().is_stopped
+
+
+def test_a_stopped_source_that_has_run_anyway_is_copied_anew(source, finish, world):
+    finish(change("stop_cluster"))
+    driver = wiring.build_backends(source.to_spec()).drivers["world"]
+    for member in source.to_spec().members:
+        driver.start_instance(driver.find_instance(f"a-{member.name}").id)
+    write_keys(world, "a", 2)
+    full_check.observe_cluster(source)  # as the request has a worker do
+
+    assert finish(clone()).state == "succeeded"
+
+    assert get_revision("b") == get_revision("a")
 
 
 def test_a_reader_of_only_the_clone_is_not_told_its_source(source, finish):
