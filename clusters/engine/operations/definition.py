@@ -15,6 +15,7 @@ from clusters.core.plan import StepKind
 from clusters.core.plan.definition import apply_step, with_member
 from clusters.core.plan.restore import collect_old_data
 from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.takeover.records import NOBODY
 from clusters.engine.hosts.left_behind import record_unreached
 from clusters.engine.operations.migration_records import store_migration_result
 from clusters.models import (
@@ -116,11 +117,24 @@ def _forget_cluster(operation: Operation) -> None:
         ChangeSegment.keep_window(schedule)
     if operation.kind == OperationKind.DELETE:
         _record_freed_ports(operation)
-    if operation.is_hand_over:
-        rows = HandedOverCluster.planned_by(operation)
+    if hand_over := _find_hand_over(operation):
+        rows = HandedOverCluster.planned_by(hand_over)
         HandedOverCluster.objects.bulk_create(rows, ignore_conflicts=True)
         SupersededMember.objects.filter(cluster__in=clusters).delete()
     clusters.delete()
+
+
+def _find_hand_over(operation: Operation) -> Operation | None:
+    """Return the hand-over that this operation is, or completes after it failed."""
+    if operation.is_hand_over:
+        return operation
+    return Operation.objects.filter(
+        cluster=operation.cluster_id,
+        cluster__taken_over_by=NOBODY,
+        kind=OperationKind.DISCONNECT,
+        request__has_key="hand_over",
+        touched=True,
+    ).first()
 
 
 def discard_new_members(operation: Operation) -> None:

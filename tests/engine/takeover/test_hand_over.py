@@ -9,8 +9,11 @@ from clusters import actions, queries
 from clusters.actions.host_removal import remove_host
 from clusters.actions.provisioning.hand_over import hand_over_cluster
 from clusters.core.errors import ConflictError, SpecError
+from clusters.core.outcome import Failed
+from clusters.core.text import say
 from clusters.engine import sweep
 from clusters.engine.hosts import orphans
+from clusters.engine.steps.hosts import ForgetCluster
 from clusters.models import (
     Cluster,
     HandedOverCluster,
@@ -138,6 +141,21 @@ def test_a_retry_hands_over_instead_of_deleting(cluster, finish, world):
 
     assert (done.variant, done.state) == ("hand-over", "succeeded")
     assert member_changes(world) == calls
+
+
+def test_a_hand_over_that_failed_after_one_record_reserves_every_host(
+    form_on_machines, finish, world, monkeypatch
+):
+    form_on_machines(3, 3)
+    with monkeypatch.context() as patch:
+        failure = Failed(code="refused", why=say("Done."))
+        patch.setattr(ForgetCluster, "evaluate", lambda *_: failure)
+        failed = finish(request())
+    sweep.check_hosts()
+
+    assert finish(actions.retry_operation(ACTOR, failed.id)).state == "succeeded"
+
+    assert HandedOverCluster.objects.count() == 3
 
 
 def test_name_and_ports_are_reserved_until_the_data_is_gone(
