@@ -1,10 +1,14 @@
 """The safety snapshot, also for a delete that follows an unfinished one."""
 
+from dataclasses import replace
+
 from clusters.core.backups.manifest import Manifest, SnapshotReason, describe_snapshot
 from clusters.core.errors import BackendError
 from clusters.core.etcd.ids import as_hex
+from clusters.core.observed import RunState
 from clusters.core.outcome import Done, Outcome
 from clusters.core.plan import StepKind
+from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.engine.backups.offline_snapshots import NOTHING_LEFT, save_most_advanced
 from clusters.engine.job import Job
@@ -24,6 +28,12 @@ class TakeSafetySnapshot(TakeSnapshot):
     A delete reuses the snapshot of an earlier one if the data still has its revision,
     or is gone. If the earlier one has removed the members, it reads their volumes.
     """
+
+    def observe(self, job: Job) -> SnapshotState:
+        observed = super().observe(job)
+        if observed.source and _is_other_data(job, observed.source):
+            return replace(observed, source=None)
+        return observed
 
     def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
         attempts = _find_earlier_deletes(job)
@@ -57,6 +67,21 @@ class TakeSafetySnapshot(TakeSnapshot):
             saved = earlier
         if earlier and saved.key == earlier.key:
             job.scratch[_REUSED] = earlier.key
+
+
+def _is_other_data(job: Job, member: MemberSpec) -> bool:
+    """Return whether an export that started empty answers for a stopped member.
+
+    A delete has checked that nothing else uses the volumes.
+    """
+    deletes = Operation.objects.filter(pk=job.operation, kind=OperationKind.DELETE)
+    if not (job.spec.is_stopped and deletes.exists()):
+        return False
+    driver = job.backends.drivers[member.host]
+    if not driver.facts().usable:
+        return False
+    instance = driver.find_instance(job.spec.instance(member))
+    return not (instance and job.owns(instance) and instance.state == RunState.RUNNING)
 
 
 def _find_earlier_deletes(job: Job) -> list[Operation]:

@@ -11,8 +11,11 @@ from clusters.core.errors import ConflictError
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.plan import StepKind
 from clusters.core.provisioning.dependents import Dependent
+from clusters.engine import wiring
 from clusters.engine.hosts.dependents import prepare_dependents_read
 from clusters.engine.operations import dispatch, executor
+from clusters.engine.probes import probe_members
+from clusters.engine.steps import snapshots
 from clusters.models import Cluster, Operation, Snapshot
 from tests.api.conftest import api, token, user  # noqa: F401 (fixtures)
 from tests.engine.conftest import ACTOR
@@ -271,6 +274,21 @@ def test_a_stopped_cluster_is_deleted_with_a_snapshot(cluster, world, change, re
 
     assert Snapshot.objects.get(pk=done.final_snapshot).revision == revision
     assert world.things() == NOTHING_LEFT
+
+
+def test_the_final_snapshot_is_not_that_of_an_export_that_started_empty(
+    cluster, world, change, remove, monkeypatch
+):
+    spec = cluster.to_spec()
+    empty = probe_members(spec, wiring.build_backends(spec))
+    revision = write(world)
+    change("stop_cluster", no_snapshot=True, **STOP)
+    monkeypatch.setattr(snapshots, "_probe", lambda _: empty)
+    monkeypatch.setattr(snapshots, "_stream_snapshot", lambda *_: pytest.fail("live"))
+
+    done = remove(snapshot=True)
+
+    assert Snapshot.objects.get(pk=done.final_snapshot).revision == revision
 
 
 @pytest.mark.usefixtures("live_reads")
