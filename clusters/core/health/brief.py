@@ -6,7 +6,7 @@ from typing import Any
 
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.status import ClusterState, MemberStatus
-from clusters.core.health.stopped import STILL_RUNNING
+from clusters.core.health.stopped import RUNS_OUTSIDE, STILL_RUNNING
 from clusters.core.health.summary import HealthSummary, MemberHealth, find_renumbered
 from clusters.core.text import NOTHING, Text, say
 
@@ -106,8 +106,8 @@ def build_health_brief(
         ClusterState.STOPPED,
     }:
         return HealthBrief()
-    if summary.code == STILL_RUNNING:
-        return HealthBrief(cause=summary.what, act=say("Stop the cluster again"))
+    if summary.code in {STILL_RUNNING, RUNS_OUTSIDE}:
+        return HealthBrief(cause=summary.what, act=summary.do)
     briefs = [
         _issue_brief(summary, issues),
         *_down_member_briefs(members, restarts=restarts),

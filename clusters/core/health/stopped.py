@@ -8,10 +8,12 @@ from clusters.core.errors import Problem, Unavailable
 from clusters.core.health.lost_data import is_lost
 from clusters.core.health.status import ClusterState
 from clusters.core.health.summary import HealthSummary, MemberHealth
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 
 CODE = "cluster_stopped"
 STILL_RUNNING, DATA_LOST = "stopped_member_runs", "stopped_member_lost"
+RUNS_OUTSIDE = "runs_outside_panel"
 BEING_STOPPED = say("The cluster is being stopped.")
 BEING_STARTED = say("The cluster is being started.")
 IS_STOPPED = say("The cluster is stopped.")
@@ -41,12 +43,9 @@ def summarize_stopped(who: str, when: str) -> HealthSummary:
     return HealthSummary(state=ClusterState.STOPPED, what=IS_STOPPED, why=why)
 
 
-def with_running_members(
-    summary: HealthSummary, name: str, running: Sequence[str]
-) -> HealthSummary:
+def with_running_members(summary: HealthSummary, warning: Finding) -> HealthSummary:
     """Correct the summary of a stopped cluster whose members run nevertheless."""
     is_healthy = summary.state == ClusterState.HEALTHY
-    warning = _still_running(name, running)
     state = ClusterState.DEGRADED if is_healthy else summary.state
     if summary.commands:  # a threat to the data comes first
         return summary
@@ -55,16 +54,12 @@ def with_running_members(
         state=state,
         what=warning.summary,
         do=warning.advice,
-        code=STILL_RUNNING,
+        code=warning.code,
     )
 
 
-def find_stop_warnings(
-    name: str, members: Sequence[MemberHealth], running: Sequence[str]
-) -> Iterator[Finding]:
-    """Yield what is wrong with a stopped cluster, which raises no outage alert."""
-    if running:
-        yield _still_running(name, running)
+def find_lost_members(members: Sequence[MemberHealth]) -> Iterator[Finding]:
+    """Yield the warning of a stopped cluster, which raises no outage alert."""
     if lost := [m.name for m in members if is_lost(m.status, m.cause)]:
         yield build_warning(
             code=DATA_LOST,
@@ -77,7 +72,24 @@ def find_stop_warnings(
         )
 
 
-def _still_running(name: str, running: Sequence[str]) -> Finding:
+def runs_outside_warning(spec: ClusterSpec) -> Finding:
+    """Report members that answer although the panel's own instances are stopped."""
+    advice = say("Stop them where they were started.")
+    if not spec.capabilities.local:
+        advice = say(
+            "If they run from an export, hand the cluster over ({command}). Otherwise "
+            "stop them where they were started.",
+            command=f"etcdpanel cluster disconnect {spec.name}",
+        )
+    return build_warning(
+        code=RUNS_OUTSIDE,
+        label=say("not stopped"),
+        what=say("The cluster was stopped, but members run outside the panel."),
+        do=advice,
+    )
+
+
+def still_running_warning(name: str, running: Sequence[str]) -> Finding:
     return build_warning(
         code=STILL_RUNNING,
         label=say("not stopped"),

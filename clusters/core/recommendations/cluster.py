@@ -18,6 +18,7 @@ from clusters.core.health.divergence import COMPARE_FIRST
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.lost_data import DATA_REMOVED
 from clusters.core.health.status import FROZEN, ClusterState
+from clusters.core.health.stopped import RUNS_OUTSIDE
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.recommendations.action import (
     ActionKind,
@@ -161,7 +162,7 @@ def _for_stopped_cluster(situation: ClusterSituation) -> Iterator[RecommendedAct
         yield RecommendedAction(
             offer=ActionKind.REPLACE_CA, words=say("Replace the CAs")
         )
-    if situation.spec.is_stopped:
+    if situation.spec.is_stopped and situation.code != RUNS_OUTSIDE:
         yield RecommendedAction(offer=ActionKind.START, words=say("Start the cluster"))
 
 

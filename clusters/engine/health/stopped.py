@@ -36,17 +36,26 @@ def account_for_stop(
         if is_down and (what := _describe_change(spec, began_at)):
             return HealthSummary(state=ClusterState.STOPPED, what=what), []
         return summary, []
-    answering = {m.name for m in members if m.status == MemberStatus.STARTED}
-    running = [
-        m.name
-        for m in spec.peers
-        if m.name in answering or is_member_running(spec, m, observed.hosts[m.host])
-    ]
-    warnings = list(stopped.find_stop_warnings(spec.name, members, running))
-    if running:
-        return stopped.with_running_members(summary, spec.name, running), warnings
+    warnings = list(stopped.find_lost_members(members))
+    if running := _find_running_members(spec, members, observed):
+        return stopped.with_running_members(summary, running), [running, *warnings]
     when, who = max((row.stopped_at, row.stopped_by) for row in rows if row.stopped_at)
     return stopped.summarize_stopped(who, f"{when:%Y-%m-%d %H:%M}"), warnings
+
+
+def _find_running_members(
+    spec: ClusterSpec, members: Sequence[MemberHealth], observed: ObservedCluster
+) -> Finding | None:
+    answering = {m.name for m in members if m.status == MemberStatus.STARTED}
+    own = {
+        m.name for m in spec.peers if is_member_running(spec, m, observed.hosts[m.host])
+    }
+    running = [m for m in spec.peers if m.name in answering | own]
+    if not running:
+        return None
+    if not own and all(observed.hosts[m.host].facts.usable for m in running):
+        return stopped.runs_outside_warning(spec)
+    return stopped.still_running_warning(spec.name, [m.name for m in running])
 
 
 def _describe_change(spec: ClusterSpec, began_at: float) -> Text:

@@ -8,6 +8,7 @@ from clusters.core.members.validation import BREAKS_QUORUM, NO_QUORUM
 from clusters.core.observed import ObservedInstance, RunState
 from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.text import say
+from clusters.drivers.base import restarts_of
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import StepHandler
@@ -55,8 +56,14 @@ class StopMember(StepHandler):
         return _wait_for_others(observed)
 
     def apply(self, job: Job, observed: StopState) -> None:
-        if observed.instance is not None and job.owns(observed.instance):
-            job.driver.stop_instance(observed.instance.id)
+        instance = observed.instance
+        if instance is None or not job.owns(instance):
+            return
+        job.driver.stop_instance(instance.id)
+        # Docker ignores the stop of an exited container, and would start it at boot.
+        is_ignored = job.member.is_stopped and instance.state == RunState.EXITED
+        if is_ignored and job.spec.capabilities.containers:
+            restarts_of(job.driver).set_restart_policy(instance.id, restarts=False)
 
 
 def _wait_for_others(observed: StopState) -> NotYet | None:

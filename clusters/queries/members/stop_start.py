@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import Problem, advisory_problem, field_problem
 from clusters.core.etcd.topology import quorum
 from clusters.core.health import stopped
@@ -14,8 +15,9 @@ from clusters.core.members.validation import (
     member_host_problems,
     starting_problems,
 )
-from clusters.core.spec import MemberSpec
+from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
+from clusters.models import Observation
 from clusters.models.stopped import has_expired_ca
 from clusters.queries.members.change_requests import ChangeContext
 
@@ -24,6 +26,9 @@ ChangePlan = tuple[tuple[MemberSpec, ...], Mapping[str, Any]]
 
 def validate_cluster_stop(context: ChangeContext) -> Iterator[Problem]:
     spec, observed = context.spec, context.observed
+    if problem := _find_outside_problem(spec):
+        yield problem
+        return
     is_down = not any(m.name in observed.running for m in spec.members)
     if is_down and all(member.is_stopped for member in _existing(context)):
         text = say("{name} is already stopped.", name=spec.name)
@@ -48,6 +53,9 @@ def build_stop_request(context: ChangeContext) -> ChangePlan:
 def validate_cluster_start(context: ChangeContext) -> Iterator[Problem]:
     """Leave out the members that cannot start, if the others make a quorum."""
     spec, observed = context.spec, context.observed
+    if problem := _find_outside_problem(spec):
+        yield problem
+        return
     if all(m.name in observed.running and not m.is_stopped for m in spec.peers):
         text = say("{name} is already running.", name=spec.name)
         yield field_problem("members", "member_running", text)
@@ -78,6 +86,18 @@ def build_start_request(context: ChangeContext) -> ChangePlan:
     obstacles = _find_obstacles(context)
     names = [m.name for m in _existing(context) if m.name not in obstacles]
     return (), {"members": names}
+
+
+def _find_outside_problem(spec: ClusterSpec) -> Problem | None:
+    """The panel cannot stop an export's members, which have the ports and the data."""
+    rows = Observation.objects.filter(
+        cluster__name=spec.name, facts__code=stopped.RUNS_OUTSIDE
+    )
+    if not (spec.is_stopped and rows.exists()):
+        return None
+    warning = stopped.runs_outside_warning(spec)
+    text = join_sentences(warning.summary, warning.advice)
+    return field_problem("members", warning.code, text)
 
 
 def _existing(context: ChangeContext) -> list[MemberSpec]:

@@ -9,7 +9,7 @@ from django.utils import timezone
 from clusters import actions, queries
 from clusters.core.errors import SpecError
 from clusters.core.tls.files import SERVER_FILE
-from clusters.engine import sweep
+from clusters.engine import sweep, wiring
 from clusters.engine.backups import scheduler
 from clusters.engine.health import full_check
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
@@ -224,3 +224,29 @@ def test_a_delete_takes_its_final_snapshot_from_the_volumes(stopped, finish):
     done = finish(actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=True))
     assert done.state == "succeeded", done
     assert Snapshot.objects.filter(manifest__reason="before_delete").count() == 1
+
+
+def test_a_member_that_had_exited_does_not_start_at_the_next_boot(cluster, change):
+    driver = wiring.build_backends(cluster.to_spec()).drivers["world"]
+    driver.stop_instance(driver.find_instance("a-etcd2").id)
+
+    assert change("stop_cluster", **CONSENT).state == "succeeded"
+
+    assert driver.find_instance("a-etcd2").restart_policy == "no"
+    change("start_cluster")
+    assert driver.find_instance("a-etcd2").restart_policy == "unless-stopped"
+
+
+def test_members_that_run_from_an_export_are_to_be_handed_over(cluster, monkeypatch):
+    Member.objects.update(stopped_at=timezone.now(), stopped_by="ann")
+    monkeypatch.setattr(
+        "clusters.engine.health.stopped.is_member_running", lambda *_: False
+    )
+
+    page = observe()
+
+    assert page.verdict.code == "runs_outside_panel"
+    assert "etcdpanel cluster disconnect a" in page.verdict.do
+    assert page.next_act is None
+    for kind in ("start_cluster", "stop_cluster"):
+        assert get_rejection_codes(kind, **CONSENT) == ["runs_outside_panel"]

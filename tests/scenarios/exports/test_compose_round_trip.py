@@ -126,6 +126,9 @@ def test_the_instructions_end_with_a_cluster_that_the_panel_leaves_alone(
     compose(file, "up", "--detach")
     try:
         etcdctl_until_success(endpoint, "put", "written", "after")
+        until(lambda: "cluster disconnect" in str(panel.get(f"/clusters/{name}/")))
+        refused = panel.ask("POST", f"/clusters/{name}/start/", {})[1]
+        assert refused["code"] == "runs_outside_panel"
         # A delete is refused while Compose has the volumes.
         status, answer = panel.ask("DELETE", f"/clusters/{name}/?confirm={name}")
         if status == 202:
