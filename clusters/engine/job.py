@@ -58,7 +58,8 @@ class Job:
     means the cluster has run before, so its members have data. `waited` is the seconds
     since the step began. `skips_unreachable` is set in a delete that does not wait for
     unreachable hosts, and `is_creating_cluster` while a new cluster is being created.
-    `restores_snapshot` is set if the operation may start members from a snapshot.
+    `restores_snapshot` is set if the operation may start members from a snapshot, and
+    `starts_all` if it starts a stopped cluster.
     `skips` is set during the rollback of a change. `observed` is what earlier attempts
     saw of the members, and `record` updates its keys.
     """
@@ -81,6 +82,7 @@ class Job:
     skips_unreachable: bool = False
     is_creating_cluster: bool = False
     restores_snapshot: bool = False
+    starts_all: bool = False
     skips: RollbackSkips | None = None
     observed: StepObservation = field(default_factory=StepObservation)
     record: Callable[[StepObservation], None] = lambda _: None

@@ -196,7 +196,7 @@ STEP_DEFINITIONS = (
         "start_cluster",
         (is_stopped,),
         weight=14,
-        interruptions=WORKER,
+        interruptions=(*WORKER, "reboot"),
         allows_stopped=True,
     ),
     StepDefinition(stop_start.kill_worker, "", (is_stopped,), allows_stopped=True),

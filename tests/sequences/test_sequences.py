@@ -116,7 +116,8 @@ RUNS = {
         tls=True,
         sequence="password record stop:2 stop-cluster+kill-worker@70 stay-stopped:24 "
         "reboot kill-worker snapshot start-cluster+kill-worker@50 stop-cluster "
-        "restore:8 stop-cluster delete stop-cluster",
+        "restore:8 stop-cluster start-cluster+reboot@30 stop-cluster delete "
+        "stop-cluster",
     ),
     "stop and start on Docker": Run(
         host="docker",

@@ -205,6 +205,8 @@ class OperationRules:
     has_data: bool = False
     # Its members may start from a snapshot, with the state that etcd keeps in it.
     restores_snapshot: bool = False
+    # It starts all members together, so each is started again if a reboot ends it.
+    starts_all: bool = False
     # It writes or replaces a running cluster's keys, which are counted afterwards.
     changes_keys: bool = False
     can_cancel_once_begun: bool = True
@@ -459,6 +461,7 @@ OPERATIONS: dict[str, OperationRules] = {
         watch_label=say("Watch the cluster start"),
         audit_action="cluster.start",
         has_data=True,
+        starts_all=True,
         can_cancel_once_begun=False,
         pauses_health_checks=False,
     ),

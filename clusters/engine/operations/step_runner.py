@@ -278,6 +278,7 @@ class StepRunner:
             waited=self._since_start(record).total_seconds(),
             is_creating_cluster=self.journal.operation.rules.rolls_back,
             restores_snapshot=self.journal.operation.rules.restores_snapshot,
+            starts_all=self.journal.operation.rules.starts_all,
             skips_unreachable="skip_unreachable" in self.journal.operation.request,
             skips=find_skips(self.journal.operation, self.records),
             observed=record.observed,

@@ -107,12 +107,12 @@ class AwaitMember(StepHandler):
 
     def evaluate(self, job: Job, observed: ProbeResults) -> Outcome | None:
         if observed.ended:
+            is_exited = observed.ended[0].state == RunState.EXITED
+            if job.starts_all and is_exited and should_restart(job, observed.ended[0]):
+                return None
             problem = exit_failure(job, job.instance, observed.ended[0])
             # Docker restarts it, which may help unless the cause is permanent.
-            if (
-                observed.ended[0].state == RunState.EXITED
-                or problem.code in PERMANENT_CAUSES
-            ):
+            if is_exited or problem.code in PERMANENT_CAUSES:
                 return _with_quorum_status(job, problem)
         if is_member_serving(job.spec, job.member, observed.reports[job.member.name]):
             job.record(summarize_reports(observed.reports))
@@ -124,6 +124,9 @@ class AwaitMember(StepHandler):
         record_stuck_members(job, observed.reports)
         reason = say("{name} is not serving yet", name=job.member.name)
         return NotYet(why=reason, retry_in=POLL_SECONDS)
+
+    def apply(self, job: Job, observed: ProbeResults) -> None:
+        restart(job, observed.ended)
 
 
 def _wrong_version_failure(job: Job, found: str) -> Failed:

@@ -57,6 +57,9 @@ class AwaitMemberWithSpace(AwaitMember):
         return Done(message=text)
 
     def apply(self, job: Job, observed: ProbeResults) -> None:
+        if observed.ended:
+            super().apply(job, observed)
+            return
         # The member has joined either way, and the health check reports a shortage.
         with suppress(BackendError):
             _defragment(job)

@@ -8,10 +8,12 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.core.errors import SpecError
+from clusters.core.plan import StepKind
 from clusters.core.tls.files import SERVER_FILE
 from clusters.engine import sweep, wiring
 from clusters.engine.backups import scheduler
 from clusters.engine.health import full_check
+from clusters.engine.operations import executor
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps.stop import StopMember
 from clusters.management.list_tables import has_problem
@@ -90,6 +92,26 @@ def test_a_start_recreates_what_was_pruned(stopped, world, change):
     assert change("start_cluster").explanation == "All members are serving."
     assert_healthy(3)
     assert get_rejection_codes("start_cluster") == ["member_running"]
+
+
+@pytest.mark.parametrize(("exit_code", "state"), [(137, "succeeded"), (1, "failed")])
+def test_a_start_goes_on_after_a_reboot_but_not_after_an_error(
+    stopped, world, change, monkeypatch, exit_code, state
+):
+    wait = executor.HANDLERS[StepKind.AWAIT_MEMBER]
+    observe, unharmed = wait.observe, set(MEMBERS)
+
+    def end_then_observe(job):
+        if job.member.name in unharmed:
+            unharmed.remove(job.member.name)
+            found = job.driver.find_instance(job.instance)
+            job.driver.set_restart_policy(found.id, restarts=False)
+            world.crash(job.instance, exit_code)
+        return observe(job)
+
+    monkeypatch.setattr(wait, "observe", end_then_observe)
+
+    assert change("start_cluster").state == state
 
 
 def test_one_refusal_names_the_warning_and_the_confirmation(cluster, change):
