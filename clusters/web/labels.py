@@ -347,7 +347,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "panel_login_deleted": _("the panel's access as root ends"),
     "ca_keys_incomplete": _("client certificates of the missing CA stop working"),
     "member_list_unknown": _("the cluster may have more members"),
-    "data_in_use": _("the data is erased while it is in use"),
+    "data_used_elsewhere": _("the data is erased while it is in use"),
     "containers_attached": _("these containers are detached from the network"),
     "host_has_data": _("the retained data is given up"),
     "superseded_may_serve": _("the old members may still accept writes"),

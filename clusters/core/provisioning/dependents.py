@@ -11,7 +11,7 @@ from clusters.core.text import NOTHING, Text, say
 FIND_DEPENDENTS = "find_dependents"
 CONTAINERS_ATTACHED = "containers_attached"
 VOLUME_IN_USE = "volume_in_use"
-DATA_IN_USE = "data_in_use"
+DATA_USED_ELSEWHERE = "data_used_elsewhere"
 # The remedy of a delete that found the cluster running from an export. It has no retry:
 # that would erase the data once those members are down.
 DISCONNECT = "disconnect"
@@ -24,7 +24,7 @@ class Dependent:
 
     It uses the `volume`, or else the cluster's own network. With `may_be_export`, it is
     part of a Compose project or has a member's name. `member_of` is the other cluster
-    that it is a member of. With `blocks_removal`, the host cannot remove the volume.
+    that it is a member of. With `blocks_removal`, the delete is refused.
     """
 
     name: str
@@ -60,7 +60,7 @@ def dependent_problems(name: str, found: Sequence[Dependent]) -> list[Problem]:
         advice = advise_disconnect(name) if may_run_from_export(found) else NOTHING
         problem = Problem(
             field="accept",
-            code=DATA_IN_USE,
+            code=DATA_USED_ELSEWHERE,
             text=join_sentences(describe_data_in_use(found), advice),
             can_accept=True,
             is_advisory=True,

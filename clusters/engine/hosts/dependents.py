@@ -95,11 +95,13 @@ def _find_volume_users(
         volume = driver.find_volume(name) if others else None
         for user in others if volume and volume.belongs_to(*owner) else ():
             is_member = user.name.removesuffix(".service") in members
+            # The instructions of an export begin with a stop.
+            is_export = is_member and spec.is_stopped
             yield Dependent(
                 name=user.name,
                 host=host,
                 volume=name,
-                blocks_removal=not isinstance(user, ForeignProgram),
+                blocks_removal=is_export or not isinstance(user, ForeignProgram),
                 may_be_export=is_member or _COMPOSE_PROJECT in user.labels,
             )
 

@@ -70,18 +70,20 @@ class TakeSafetySnapshot(TakeSnapshot):
 
 
 def _is_other_data(job: Job, member: MemberSpec) -> bool:
-    """Return whether an export that started empty answers for a stopped member.
-
-    A delete has checked that nothing else uses the volumes.
-    """
+    """Return whether an export that started empty answers for a stopped member."""
     deletes = Operation.objects.filter(pk=job.operation, kind=OperationKind.DELETE)
     if not (job.spec.is_stopped and deletes.exists()):
         return False
     driver = job.backends.drivers[member.host]
-    if not driver.facts().usable:
+    if not driver.facts().usable or _runs_own_instance(job, member):
         return False
+    return all(map(job.owns, driver.find_volume_users(job.spec.volume(member))))
+
+
+def _runs_own_instance(job: Job, member: MemberSpec) -> bool:
+    driver = job.backends.drivers[member.host]
     instance = driver.find_instance(job.spec.instance(member))
-    return not (instance and job.owns(instance) and instance.state == RunState.RUNNING)
+    return bool(instance and job.owns(instance) and instance.state == RunState.RUNNING)
 
 
 def _find_earlier_deletes(job: Job) -> list[Operation]:

@@ -4,19 +4,22 @@ import json
 from types import SimpleNamespace
 
 import pytest
+from django.utils import timezone
 
 from clusters import actions
 from clusters.actions.provisioning import dependents
 from clusters.core.errors import ConflictError
 from clusters.core.keyspace.wire import to_wire
+from clusters.core.observed import ForeignProgram
 from clusters.core.plan import StepKind
 from clusters.core.provisioning.dependents import Dependent
+from clusters.drivers.memory import MemoryDriver
 from clusters.engine import wiring
 from clusters.engine.hosts.dependents import prepare_dependents_read
 from clusters.engine.operations import dispatch, executor
 from clusters.engine.probes import probe_members
-from clusters.engine.steps import snapshots
-from clusters.models import Cluster, Operation, Snapshot
+from clusters.engine.steps import final_snapshot, snapshots
+from clusters.models import Cluster, Member, Operation, Snapshot
 from tests.api.conftest import api, token, user  # noqa: F401 (fixtures)
 from tests.engine.conftest import ACTOR
 from tests.engine.machines import power_off
@@ -368,8 +371,38 @@ def test_a_foreign_unit_on_the_data_stops_the_page_but_no_program(
     page = admin.post("/clusters/a/delete/", {"confirm": "a"})
 
     assert "disconnect the cluster instead" in page.text
-    assert page.root.one("input", name="accept", value="data_in_use")
+    assert page.root.one("input", name="accept", value="data_used_elsewhere")
     assert not Operation.objects.filter(kind="delete").exists()
     answer = api.send("DELETE", "/clusters/a/?confirm=a")
     assert answer.status_code == 202
-    assert [one["code"] for one in answer.json()["warnings"]] == ["data_in_use"]
+    assert [one["code"] for one in answer.json()["warnings"]] == ["data_used_elsewhere"]
+
+
+def add_unit(monkeypatch, name):
+    """Let a foreign unit use the volume of every member."""
+    found = (ForeignProgram(id=name, name=name),)
+    monkeypatch.setattr(MemoryDriver, "find_volume_users", lambda *_: found)
+
+
+def test_a_stopped_cluster_that_runs_from_exported_units_is_not_deleted(
+    cluster, world, change, remove, monkeypatch
+):
+    change("stop_cluster", **STOP)
+    add_unit(monkeypatch, "a-etcd1.service")
+    before = world.things()
+
+    refused = remove()
+
+    assert (refused.code, refused.can_retry) == ("volume_in_use", False)
+    assert world.things() == before
+
+
+def test_the_final_snapshot_is_live_if_a_foreign_unit_serves_the_data(
+    cluster, world, remove, monkeypatch
+):
+    Member.objects.update(stopped_at=timezone.now(), stopped_by="ann")
+    add_unit(monkeypatch, "etcd.service")
+    monkeypatch.setattr(final_snapshot, "_runs_own_instance", lambda *_: False)
+    monkeypatch.setattr(snapshots, "save_stopped_cluster", lambda *_: pytest.fail("no"))
+
+    assert remove(snapshot=True).final_snapshot
