@@ -1,6 +1,6 @@
 """Probe members, wait for them to serve, and explain timeouts."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
@@ -201,7 +201,9 @@ def _timeout_advice(job: Job) -> Text:
 
 
 def _quorum_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
-    found, lines = _diagnose_logs(job)
+    reports = probe_members(job.spec, job.backends)
+    waiting = [m for m in job.spec.peers if not reports[m.name].serves]
+    found, lines = _diagnose_logs(job, waiting)
     reason = say("No quorum after {seconds} s: {why}", seconds=seconds, why=outcome.why)
     return Failed(
         code="quorum_timeout",
@@ -256,9 +258,12 @@ def _with_quorum_status(job: Job, problem: Failed) -> Failed:
 def _registration_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
     """Explain a discovery timeout.
 
-    Members wait indefinitely, and log nothing when their store is gone.
+    Members wait indefinitely, and log nothing when their store is gone. The logs of
+    those that have registered only say that they wait.
     """
-    found, lines = _diagnose_logs(job)
+    registered = job.observed.get("confirmed", ())
+    missing = [m for m in job.spec.voters if m.name not in registered]
+    found, lines = _diagnose_logs(job, missing)
     if found and found.code == "discovery_waiting":
         found = None  # `outcome` has the registry's own details
     reason = say("After {seconds} s: {why}", seconds=seconds, why=outcome.why)
@@ -266,8 +271,8 @@ def _registration_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Fa
         code="discovery_timeout",
         why=say("{why}. {cause}", why=reason, cause=found.cause) if found else reason,
         advice=say(
-            "Check that {place} is reachable and why the other members did not start. "
-            "Then retry, which uses a new token.",
+            "Check that the missing members can run and reach {place}. Then retry, "
+            "which uses a new token.",
             place=job.step.target,
         ),
         evidence=lines,
@@ -275,18 +280,22 @@ def _registration_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Fa
     )
 
 
-def _diagnose_logs(job: Job) -> tuple[Explanation | None, tuple[str, ...]]:
-    """Return a diagnosis and the last log lines of members that do not serve."""
-    logs = list(_read_unresponsive_logs(job))
-    found = explain_logs(logs)
-    return found, tuple(line for log in logs for line in select_evidence(log, found))
-
-
-def _read_unresponsive_logs(job: Job) -> Iterator[tuple[str, ...]]:
-    reports = probe_members(job.spec, job.backends)
-    for member in job.spec.peers:
-        if reports[member.name].serves:
-            continue
+def _diagnose_logs(
+    job: Job, members: Sequence[MemberSpec]
+) -> tuple[Explanation | None, tuple[Text | str, ...]]:
+    """Return a diagnosis, and each member's last log lines below its name."""
+    logs: dict[str, tuple[str, ...]] = {}
+    for member in members:
         driver = job.backends.drivers[member.host]
         with suppress(BackendError):  # an unreachable engine gives no logs
-            yield driver.log_tail(job.spec.instance(member), LINES_TO_READ)
+            logs[member.name] = driver.log_tail(
+                job.spec.instance(member), LINES_TO_READ
+            )
+    found = explain_logs(logs.values())
+    lines: list[Text | str] = []
+    for name, log in logs.items():
+        if shown := select_evidence(log, found):
+            lines += (say("Log of {name}:", name=name), *shown)
+        else:
+            lines.append(say("{name} has logged nothing.", name=name))
+    return found, tuple(lines)

@@ -32,6 +32,15 @@ STATE_WORDS: Mapping[str, Text] = {
     MilestoneState.FAILED: say("no"),
     MilestoneState.NOT_CHECKED: say("not checked"),
 }
+# What a rollback did, and what it means if the rollback did not get there.
+_ROLLBACK_SENTENCES: Mapping[str, tuple[Text, Text]] = {
+    Milestone.STOPPED: (say("It was stopped."), say("It may still be running.")),
+    Milestone.LEFT: (say("It left the cluster."), say("It may still be a member.")),
+    Milestone.DATA_REMOVED: (say("Its data was removed."), say("Its data may remain.")),
+    Milestone.STARTED: (say("It was started again."), say("It may not be running.")),
+    Milestone.JOINED: (say("It served again."), say("It was not seen serving.")),
+}
+_OPEN_STATES = {MilestoneState.PENDING, MilestoneState.WAITING}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -121,12 +130,15 @@ def format_state(state: str | None) -> str:
 
 def format_rollback(row: MemberProgressRow) -> str:
     """Describe a member's rollback in one line; empty if it has none."""
-    parts = [
-        milestone_title(milestone)
-        + ("" if state == MilestoneState.REACHED else f" ({format_state(state)})")
-        for milestone, state in row.rollback.items()
-    ]
-    return _("Rollback: %s") % _(", ").join(parts) if parts else ""
+    if not row.rollback:
+        return ""
+    is_open = not _OPEN_STATES.isdisjoint(row.rollback.values())
+    sentences = [say("Rollback in progress.") if is_open else say("Rollback:")]
+    for milestone, (reached, missed) in _ROLLBACK_SENTENCES.items():
+        state = row.rollback.get(milestone)
+        if state and state not in _OPEN_STATES:
+            sentences.append(reached if state == MilestoneState.REACHED else missed)
+    return " ".join(map(translate, sentences))
 
 
 def _status(operation: Operation, record: StepRecord) -> StepStatus:

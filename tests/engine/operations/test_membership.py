@@ -1,9 +1,12 @@
 """The rows that show each member's progress, from operations on the fake driver."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusters import actions, queries
 from clusters.core.request import DiscoveryRequest
+from clusters.drivers.memory import MemoryDriver
 from clusters.engine.operations import dispatch
 from clusters.engine.steps import stuck_members
 from clusters.models import Operation, StepRecord
@@ -101,6 +104,33 @@ def test_failed_create_keeps_who_registered_and_shows_the_rollback(
     stuck = done.membership[1]
     assert stuck.why
     assert stuck.rollback == reached("stopped", "data_removed")
+    assert stuck.notes[-1] == "Rollback: It was stopped. Its data was removed."
+
+
+@pytest.mark.parametrize(
+    ("state", "expected"),
+    [
+        ("waiting", "Rollback in progress. It was stopped."),
+        ("failed", "Rollback: It was stopped. Its data may remain."),
+        ("not_checked", "Rollback: It was stopped. Its data may remain."),
+    ],
+)
+def test_unfinished_rollback_says_what_may_remain(create, finish, state, expected):
+    row = finish(create()).membership[0]
+    rollback = {"stopped": "reached", "data_removed": state}
+    assert replace(row, rollback=rollback).notes == (expected,)
+
+
+def test_discovery_timeout_shows_only_the_log_of_the_missing_member(
+    create, store, finish, world, settings, monkeypatch
+):
+    settings.PANEL_BOOTSTRAP_SECONDS = 2
+    world.hold_registration("a-etcd2")
+    monkeypatch.setattr(
+        MemoryDriver, "log_tail", lambda _, name, _lines: (f"by {name}",)
+    )
+    done = finish(create(**V2))
+    assert done.evidence == ("Log of etcd2:", "by a-etcd2")
 
 
 def test_store_outage_is_not_shown_as_a_missing_registration(
