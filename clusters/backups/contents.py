@@ -95,13 +95,17 @@ def _read_file_bucket(path: Path, name: bytes) -> _Entries:
     return {}
 
 
-def read_marked_removed(file: BinaryIO) -> list[str]:
-    """Return the IDs of a snapshot's members that it also lists as removed."""
+def read_marked_removed(file: BinaryIO) -> list[str] | None:
+    """Return the IDs of a snapshot's members that it also lists as removed.
+
+    None means that its lists are damaged.
+    """
     with map_file(file) as data, suppress(DamagedDatabaseError, ValueError):
-        if meta := newest_meta(data):
-            applied = read_applied_state(Database(data, meta))
-            return sorted(map(as_hex, applied.members & applied.removed))
-    return []
+        if not (meta := newest_meta(data)):
+            return []
+        applied = read_applied_state(Database(data, meta))
+        return sorted(map(as_hex, applied.members & applied.removed))
+    return None
 
 
 def read_last_revision(path: Path) -> int:

@@ -330,7 +330,8 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
             manifest = _with_other_revisions(job, manifest, observed.reports)
             manifest = external.with_authentication(manifest, file)
             with file.open("rb") as data:
-                manifest = replace(manifest, marked_removed=read_marked_removed(data))
+                marked = read_marked_removed(data) or []
+            manifest = replace(manifest, marked_removed=marked)
             return _with_last_revision(client, manifest, file)
 
         stream = _report_progress(job, chain([first], chunks), report.db_size)

@@ -87,4 +87,11 @@ def _read_marks(job: Job, member: str, db_size: int) -> list[str]:
     ):
         file.writelines(chunks)
         file.flush()
-        return read_marked_removed(file)
+        marks = read_marked_removed(file)
+    if marks is None:
+        raise BackendError(
+            say("The stored member list of {name} cannot be read.", name=member),
+            code="data_damaged",
+            advice=advise_replacement(job.spec.name, job.spec.size, [member]),
+        )
+    return marks

@@ -6,10 +6,12 @@ from clusters import actions, queries
 from clusters.engine.health import full_check
 from clusters.engine.operations import transitions
 from clusters.engine.steps import snapshots, versions, wal_replay
+from clusters.etcd.fake_connection import FakeSnapshots
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR
+from tests.written_directories import write_database
 
 OLD, NEW, NEWEST = "3.5.36", "3.6.17", "3.7.4"
 
@@ -217,14 +219,32 @@ def test_failed_first_restart_is_rolled_back(begin, change, world):
     assert queries.cluster_page("a").drift == ()
 
 
-def test_marked_member_blocks_3_6_until_it_is_replaced(
-    begin, change, finish, world, monkeypatch
-):
+@pytest.fixture
+def upgraded_by_earlier_release(begin, change):
     begin("3.4.45")
     change("upgrade", version=OLD)
     earlier = Operation.objects.get(kind="upgrade")
-    del earlier.request["saves_raft_snapshot"]  # as an earlier release stored it
+    del earlier.request["saves_raft_snapshot"]
     earlier.save(update_fields=["request"])
+
+
+def test_unreadable_member_list_blocks_3_6(
+    upgraded_by_earlier_release, change, monkeypatch, tmp_path
+):
+    path = write_database(tmp_path / "db", members_removed={b"no id": b"removed"})
+
+    def copy(_client, _stop):
+        yield path.read_bytes()
+
+    monkeypatch.setattr(FakeSnapshots, "copy", copy)
+    done = change("upgrade", version=NEW, no_snapshot=True)
+    assert (done.state, done.code) == ("rejected", "data_damaged")
+    assert "member replace a etcd1" in done.advice
+
+
+def test_marked_member_blocks_3_6_until_it_is_replaced(
+    upgraded_by_earlier_release, change, finish, world, monkeypatch
+):
     marks = [queries.cluster_page("a").members[1].id]
     for module in (snapshots, wal_replay):
         monkeypatch.setattr(module, "read_marked_removed", lambda _file: marks)
@@ -239,3 +259,14 @@ def test_marked_member_blocks_3_6_until_it_is_replaced(
     )
     assert finish(replacement).state == "succeeded"
     assert change("upgrade", version=NEW).state == "succeeded"
+
+
+def test_upgrade_without_credentials_is_refused_before_any_restart(
+    begin, change, world
+):
+    begin()
+    world.set_users("a-etcd1", {"root": "secret"})
+    before = len(world.calls())
+    done = change("upgrade", version=NEW, no_snapshot=True)
+    assert (done.state, done.code) == ("rejected", "login_needed")
+    assert created(world, before) == []
