@@ -192,12 +192,14 @@ CAUSES = (
         "v2_requests_left",
         r"disallowed v2 WAL for stage.*method\W+QGET",
         say(
-            "The WAL contains v2 read requests, which etcd 3.6 cannot replay. etcd 3.4 "
-            "wrote one for each request to /health. They are not keys."
+            "The WAL contains v2 read requests, which etcd 3.6 cannot replay. Each "
+            "request to /health writes one before etcd 3.4.29, or with --enable-v2. "
+            "They are not keys."
         ),
         say(
-            "Start each member once on etcd 3.5 with --snapshot-count=1, then upgrade "
-            "again. For a cluster that the panel manages, the next upgrade does that."
+            "Turn --enable-v2 off on all members. Then start each once on etcd 3.5 "
+            "with --snapshot-count=1, and upgrade again. For a cluster that the panel "
+            "manages, the next upgrade does that."
         ),
     ),
     Cause(
