@@ -5,6 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 from django.contrib.auth.models import User
+from django.template.loader import render_to_string
 from django.utils import timezone
 
 from clusters import actions
@@ -327,3 +328,10 @@ def test_only_the_moment_before_a_delete_needs_no_hint(monkeypatch, revision, hi
 
     printed = [call.args[0] for call in command.print_error.call_args_list]
     assert [hint in line for line in printed] == ([True] if hint else [])
+
+
+@pytest.mark.parametrize(("afterwards", "is_partial"), [(1, False), (None, True)])
+def test_missing_keys_are_partial_if_too_many_to_compare(afterwards, is_partial):
+    context = {"past": {"keys_afterwards": afterwards}, "keys": {"first": ["/a"]}}
+    html = render_to_string("snapshots/_restore_keys.html", context | {"name": "a"})
+    assert ("Some of the keys that are missing now" in html) == is_partial
