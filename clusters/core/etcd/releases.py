@@ -202,6 +202,11 @@ def _support_advisories(version: Version) -> tuple[Advisory, ...]:
     return ()
 
 
+def needs_login_for_status(version: Version) -> bool:
+    """Return whether authentication also guards Status and MemberList."""
+    return version >= (Version(3, 5, 28) if version.minor > 4 else Version(3, 4, 42))  # noqa: PLR2004
+
+
 def is_newer_line(version: str, other: str) -> bool:
     """Return whether `version` has a higher minor version; False if one is invalid."""
     first, second = Version.parse(version), Version.parse(other)

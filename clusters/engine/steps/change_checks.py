@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.etcd.releases import Version
+from clusters.core.etcd.releases import Version, needs_login_for_status
 from clusters.core.etcd.topology import quorum
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.members.validation import ObservedMembers, joining_problems
@@ -122,10 +122,11 @@ def _check_version_change(
         yield Finding(
             code="alarm_raised", level=FindingLevel.BLOCK, text=text, advice=advice
         )
-    if len(spec.voters) > 1 and not down:
-        yield from _check_credentials(spec, reports)
     target = Version.parse(spec.version)
     running = [v for report in reports.values() if (v := Version.parse(report.version))]
+    needs_login = any(map(needs_login_for_status, filter(None, (target, *running))))
+    if len(spec.voters) > 1 and not down and needs_login:
+        yield from _check_credentials(spec, reports)
     if target is not None and running and min(running) < target:
         for found in upgrade_path_problems(min(running), target):
             yield Finding(code=found.code, level=FindingLevel.BLOCK, text=found.text)

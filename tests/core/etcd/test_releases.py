@@ -9,6 +9,7 @@ from clusters.core.etcd.releases import (
     Version,
     get_advisories,
     known_version,
+    needs_login_for_status,
     newest_known,
 )
 
@@ -155,3 +156,11 @@ def test_every_advisory_has_a_source_and_a_range():
 def test_newest_patches_meet_their_security_floor():
     for line in MINOR_RELEASES.values():
         assert line.security_floor is None or line.newest >= line.security_floor
+
+
+def test_only_newer_releases_need_a_login_for_their_status():
+    versions = ("3.4.41", "3.4.42", "3.5.27", "3.5.28", "3.6.0")
+
+    guarded = [v for v in versions if needs_login_for_status(Version.parse(v))]
+
+    assert guarded == ["3.4.42", "3.5.28", "3.6.0"]
