@@ -152,6 +152,8 @@ def find_final_snapshot(operation: Operation) -> str:
     """Return the ID of the snapshot that a delete or disconnect has taken or reused."""
     if not operation.rules.removes:
         return ""
-    steps = operation.steps.filter(kind=StepKind.COPY_FIRST, state=StepState.SUCCEEDED)
-    key = (steps.values_list("result", flat=True).first() or {}).get("key")
+    kinds = (StepKind.COPY_FIRST, StepKind.SAVE_AFTER_STOP)
+    steps = operation.steps.filter(kind__in=kinds, state=StepState.SUCCEEDED)
+    results = steps.order_by("-seq").values_list("result", flat=True)
+    key = next(filter(None, (result.get("key") for result in results)), None)
     return str(get_snapshot_id(key)) if key else ""

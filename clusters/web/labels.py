@@ -303,6 +303,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "newer_data": _("the newer data is left out"),
     "version_changes": _("the cluster runs that version"),
     "writes_discarded": _("the later writes are discarded"),
+    "quota_raised": _("the clone gets a higher quota"),
     "writes_left_behind": _("later writes are left behind"),
     "other_history": _("the other history is not used"),
     "destination_not_listed": _("these destinations may have newer data"),

@@ -28,7 +28,7 @@ from clusters.core.plan.order import (
 )
 from clusters.core.plan.paths import path_check_steps
 from clusters.core.plan.restore import point_steps
-from clusters.core.plan.snapshots import safety_snapshot_steps
+from clusters.core.plan.snapshots import last_writes_steps, safety_snapshot_steps
 from clusters.core.plan.writes import verify_writes
 from clusters.core.spec import BY_REGISTRY, ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
@@ -108,9 +108,9 @@ def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     members, dns, networks, data, definition = (
         [step for step in removal if step.kind in kinds] for kinds in _REMOVAL_PHASES
     )
-    return in_phases(
-        ([first], snapshot, again, members, dns, [last], networks, data, definition)
-    )
+    late = last_writes_steps(spec) if snapshot and not spec.is_stopped else []
+    checked = ([first], snapshot, again, members, late, dns, [last])
+    return in_phases((*checked, networks, data, definition))
 
 
 def plan_create_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

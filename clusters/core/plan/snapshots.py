@@ -28,3 +28,9 @@ def safety_snapshot_steps(spec: ClusterSpec) -> Iterator[Step]:
     if spec.copies_first:
         cause = say("needed for rollback")
         yield Step(kind=StepKind.COPY_FIRST, target=spec.name, cause=cause)
+
+
+def last_writes_steps(spec: ClusterSpec) -> list[Step]:
+    """Return the step that reads the volumes once no member runs any more."""
+    cause = say("clients may have written since the snapshot")
+    return [Step(kind=StepKind.SAVE_AFTER_STOP, target=spec.name, cause=cause)]

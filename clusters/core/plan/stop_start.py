@@ -10,6 +10,7 @@ from clusters.core.plan.join import image_steps
 from clusters.core.plan.lifecycle import get_start_step_kinds, is_member_running
 from clusters.core.plan.order import in_phases, in_sequence
 from clusters.core.plan.restore import network_phases, restart_policy_steps
+from clusters.core.plan.snapshots import last_writes_steps
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import say
 
@@ -27,9 +28,7 @@ def plan_cluster_stop(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
         return in_sequence(stops)
     cause = say("backing up the cluster's data")
     first = Step(kind=StepKind.SAVE_BEFORE_STOP, target=spec.name, cause=cause)
-    cause = say("clients may have written since the snapshot")
-    last = Step(kind=StepKind.SAVE_AFTER_STOP, target=spec.name, cause=cause)
-    return in_sequence((first, *stops, last))
+    return in_sequence((first, *stops, *last_writes_steps(spec)))
 
 
 def plan_cluster_start(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

@@ -56,7 +56,12 @@ def _has_removed(step: StepRecord) -> bool:
 
 def _describe_snapshot(row: Operation) -> Text:
     found = find_final_snapshot(row)
-    return say("Its final snapshot is {id}.", id=found) if found else NOTHING
+    text = say("Its final snapshot is {id}.", id=found) if found else NOTHING
+    late = row.steps.filter(kind=StepKind.SAVE_AFTER_STOP).first()
+    if late and (why := late.result.get("why")):
+        lacks = say("Its snapshot may lack the last writes.")
+        return join_sentences(text, lacks, Text.from_json(why))
+    return text
 
 
 def _describe_network(row: Operation) -> Text:
@@ -69,7 +74,8 @@ def _describe_network(row: Operation) -> Text:
     parts = [describe_stranded(stranded)]
     if detached:
         text = say("Detached from its network: {names}.", names=format_names(detached))
-        parts.insert(0, text)
+        advice = say("To use a restored cluster, attach them to its network.")
+        parts[:0] = text, advice if find_final_snapshot(row) else NOTHING
     if sharing:
         detailed = say(
             "Its network is kept for the members of {names}.",

@@ -98,12 +98,14 @@ def _find_earlier_deletes(job: Job) -> list[Operation]:
 
 
 def _find_snapshot(attempts: list[Operation]) -> Manifest | None:
+    kinds = (StepKind.COPY_FIRST, StepKind.SAVE_AFTER_STOP)
     steps = StepRecord.objects.filter(
-        operation__in=attempts, kind=StepKind.COPY_FIRST, state=StepState.SUCCEEDED
+        operation__in=attempts, kind__in=kinds, state=StepState.SUCCEEDED
     )
     keys = [step.result.get("key") for step in steps]
-    row = Snapshot.objects.restorable().filter(key__in=keys, deleted_at=None).first()
-    return Manifest.from_json(row.manifest) if row else None
+    rows = Snapshot.objects.restorable().filter(key__in=keys, deleted_at=None)
+    manifests = (Manifest.from_json(row.manifest) for row in rows)
+    return max(manifests, key=lambda manifest: manifest.revision, default=None)
 
 
 def _has_all_data(earlier: Manifest, observed: SnapshotState) -> bool:

@@ -38,7 +38,7 @@ class Command(DisconnectCommand):
         parser.add_argument(
             "--snapshot",
             action="store_true",
-            help=_("take a final snapshot first; it lacks any writes that follow"),
+            help=_("take a final snapshot, which has the last writes too"),
         )
         parser.add_argument(
             "--skip-unreachable",

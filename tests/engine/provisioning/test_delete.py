@@ -227,6 +227,31 @@ def test_a_late_container_costs_no_data_and_the_retry_reuses_the_snapshot(
     assert f"Its final snapshot is {done.final_snapshot}." in done.explanation
 
 
+def test_the_final_snapshot_has_the_writes_that_followed_the_first(
+    cluster, world, remove, after
+):
+    after(StepKind.COPY_FIRST, lambda: write(world))
+
+    done = remove(snapshot=True)
+
+    first, last = sorted(Snapshot.objects.all(), key=lambda s: s.manifest["revision"])
+    assert last.manifest["revision"] == first.manifest["revision"] + 1
+    assert done.final_snapshot == str(last.pk)
+
+
+def test_a_delete_says_if_it_could_not_save_the_last_writes(
+    cluster, world, remove, after
+):
+    volumes = [f"a-etcd{number}-data" for number in (1, 2, 3)]
+    after(StepKind.COPY_FIRST, lambda: [world.refuse("rescue", v) for v in volumes])
+
+    done = remove(snapshot=True)
+
+    assert done.state == "succeeded"
+    assert "may lack the last writes" in done.explanation
+    assert final_snapshots() == [done.final_snapshot]
+
+
 def test_a_retry_reuses_the_snapshot_of_erased_data(cluster, world, remove, retry):
     write(world)
     world.refuse("remove_volume", "a-etcd2-data")
@@ -260,8 +285,9 @@ def test_a_retry_saves_writes_that_only_the_volumes_have(
     cluster, world, remove, retry, after
 ):
     after(StepKind.COPY_FIRST, lambda: write(world))
-    world.refuse("remove_network")
+    world.refuse("remove_instance", "a-etcd3")
     failed = remove(snapshot=True)
+    world.crash("a-etcd3")
 
     done = retry(failed)
 

@@ -96,10 +96,9 @@ def _check_and_delete_copy(
 
 def delete(world: World, _: str) -> None:
     """Delete with a final snapshot, and continue on a new cluster restored from it."""
-    before = world.acknowledged()
     path = world.path(f"?confirm={world.name}&snapshot=true")
     world.expect(world.request("DELETE", path))
-    last = world.require_snapshot(before)
+    last = world.require_snapshot(world.acknowledged())
     with world.writer.paused:
         _continue_on(world, _restore_as_new(world, last), last)
 
