@@ -23,6 +23,7 @@ from clusters.core.spec import ANY_ADDRESS, LOOPBACK
 from clusters.core.text import say
 from clusters.models import Cluster, Snapshot
 from clusters.models.snapshot_damage import find_lost_keys
+from clusters.models.stopped import is_stopped
 from clusters.queries.backups.newer_data import left_behind_warnings
 from clusters.queries.backups.restore_preview import build_restore_request
 from clusters.queries.cluster_rows import observed_facts
@@ -72,7 +73,7 @@ def find_final_snapshot(source: Cluster) -> Snapshot | None:
     rows = Snapshot.objects.filter(
         key=source.final_snapshot, deleted_at=None, manifest__revision__gte=reached
     )
-    row = rows.first() if source.to_spec().is_stopped else None
+    row = rows.first() if source.to_spec().is_stopped and is_stopped(source) else None
     return None if row is None or find_lost_keys([row]) else row
 
 

@@ -13,7 +13,7 @@ from clusters.core.observed import ObservedCluster
 from clusters.core.plan.lifecycle import is_member_running
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, Text
-from clusters.models import Member, Operation
+from clusters.models import Cluster, Member, Operation
 from clusters.models.operation import ACTIVE_STATES, OperationKind
 
 _CHANGES = {
@@ -38,6 +38,12 @@ def account_for_stop(
         return summary, []
     warnings = list(stopped.find_lost_members(members))
     if running := _find_running_members(spec, members, observed):
+        # They may accept writes, and end before a check has seen those.
+        saved = Cluster.objects.filter(name=spec.name).exclude(final_snapshot="")
+        if any(member.serves for member in members) and not _is_stopping(
+            spec, began_at
+        ):
+            saved.update(final_snapshot="")
         return stopped.with_running_members(summary, running), [running, *warnings]
     when, who = max((row.stopped_at, row.stopped_by) for row in rows if row.stopped_at)
     return stopped.summarize_stopped(who, f"{when:%Y-%m-%d %H:%M}"), warnings
@@ -56,6 +62,10 @@ def _find_running_members(
     if not own and all(observed.hosts[m.host].facts.usable for m in running):
         return stopped.runs_outside_warning(spec)
     return stopped.still_running_warning(spec.name, [m.name for m in running])
+
+
+def _is_stopping(spec: ClusterSpec, began_at: float) -> bool:
+    return _describe_change(spec, began_at) == stopped.BEING_STOPPED
 
 
 def _describe_change(spec: ClusterSpec, began_at: float) -> Text:

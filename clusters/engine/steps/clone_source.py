@@ -15,6 +15,7 @@ from clusters.core.outcome import Failed, Outcome
 from clusters.core.text import say, with_details
 from clusters.engine.external.advice import external_advice
 from clusters.engine.job import Job
+from clusters.engine.steps.final_snapshot import without_other_data
 from clusters.engine.steps.snapshots import (
     SnapshotState,
     TakeSnapshot,
@@ -41,7 +42,7 @@ class CloneSource(TakeSnapshot):
         if taken := catalog.find_by_writer(with_step_tag(job).operation, uuid):
             return SnapshotState(taken=taken)  # the source may be gone by now
         with _reading_source(job) as source:
-            return super().observe(source)
+            return without_other_data(source, super().observe(source))
 
     def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
         if observed.taken is not None:

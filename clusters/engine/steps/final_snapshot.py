@@ -31,9 +31,8 @@ class TakeSafetySnapshot(TakeSnapshot):
 
     def observe(self, job: Job) -> SnapshotState:
         observed = super().observe(job)
-        if observed.source and _is_other_data(job, observed.source):
-            return replace(observed, source=None)
-        return observed
+        deletes = Operation.objects.filter(pk=job.operation, kind=OperationKind.DELETE)
+        return without_other_data(job, observed) if deletes.exists() else observed
 
     def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
         attempts = _find_earlier_deletes(job)
@@ -69,15 +68,16 @@ class TakeSafetySnapshot(TakeSnapshot):
             job.scratch[_REUSED] = earlier.key
 
 
-def _is_other_data(job: Job, member: MemberSpec) -> bool:
-    """Return whether an export that started empty answers for a stopped member."""
-    deletes = Operation.objects.filter(pk=job.operation, kind=OperationKind.DELETE)
-    if not (job.spec.is_stopped and deletes.exists()):
-        return False
+def without_other_data(job: Job, observed: SnapshotState) -> SnapshotState:
+    """Ignore an export that started empty, and answers for a stopped member."""
+    member = observed.source
+    if member is None or not job.spec.is_stopped:
+        return observed
     driver = job.backends.drivers[member.host]
     if not driver.facts().usable or _runs_own_instance(job, member):
-        return False
-    return all(map(job.owns, driver.find_volume_users(job.spec.volume(member))))
+        return observed
+    is_unused = all(map(job.owns, driver.find_volume_users(job.spec.volume(member))))
+    return replace(observed, source=None) if is_unused else observed
 
 
 def _runs_own_instance(job: Job, member: MemberSpec) -> bool:

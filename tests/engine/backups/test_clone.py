@@ -14,7 +14,8 @@ from clusters.core.etcd.releases import MINOR_RELEASES
 from clusters.engine import failpoints, sweep, wiring
 from clusters.engine.health import full_check
 from clusters.engine.operations import dispatch
-from clusters.engine.steps import clone_source
+from clusters.engine.probes import probe_members
+from clusters.engine.steps import clone_source, snapshots
 from clusters.models import AuditEntry, Cluster, Host, Operation, Snapshot
 from clusters.queries import ChangeRequest
 from clusters.queries.advisory import collect_advisory
@@ -155,17 +156,42 @@ def test_a_stopped_source_is_cloned_and_stays_stopped(source, finish, has_snapsh
     assert Cluster.objects.get(name="a").to_spec().is_stopped
 
 
-def test_a_stopped_source_that_has_run_anyway_is_copied_anew(source, finish, world):
+@pytest.mark.parametrize("ends", [False, True])
+def test_a_stopped_source_that_has_run_anyway_is_copied_anew(
+    source, finish, world, ends
+):
     finish(change("stop_cluster"))
     driver = wiring.build_backends(source.to_spec()).drivers["world"]
     for member in source.to_spec().members:
         driver.start_instance(driver.find_instance(f"a-{member.name}").id)
-    write_keys(world, "a", 2)
-    full_check.observe_cluster(source)  # as the request has a worker do
+    full_check.observe_cluster(source)
+    write_keys(world, "a", 2)  # no check sees these
+    revision = get_revision("a")
+    for member in source.to_spec().members if ends else ():
+        driver.stop_instance(driver.find_instance(f"a-{member.name}").id)
+    if ends:
+        full_check.observe_cluster(source)
 
     assert finish(clone()).state == "succeeded"
 
-    assert get_revision("b") == get_revision("a")
+    assert get_revision("b") == revision
+
+
+def test_a_clone_is_not_that_of_an_export_that_started_empty(
+    source, finish, world, monkeypatch
+):
+    spec = source.to_spec()
+    empty = probe_members(spec, wiring.build_backends(spec))
+    write_keys(world, "a", 2)
+    revision = get_revision("a")
+    finish(change("stop_cluster"))
+    Cluster.objects.update(final_snapshot="")
+    monkeypatch.setattr(snapshots, "_probe", lambda _: empty)
+    monkeypatch.setattr(snapshots, "_stream_snapshot", lambda *_: pytest.fail("live"))
+
+    assert finish(clone()).state == "succeeded"
+
+    assert get_revision("b") == revision
 
 
 def test_a_reader_of_only_the_clone_is_not_told_its_source(source, finish):
