@@ -249,7 +249,7 @@ def start_change(
     if found.kind in {OperationKind.START, OperationKind.START_CLUSTER} or (
         found.kind == OperationKind.REPLACE_CA and cluster.to_spec().is_stopped
     ):
-        _resume_repair(cluster, found.member)
+        request = request | {"was_stopped": _resume_repair(cluster, found.member)}
     operation.request = {
         **request,
         **found.request,
@@ -260,13 +260,19 @@ def start_change(
     return operation
 
 
-def _resume_repair(cluster: Cluster, member: str) -> None:
-    """Mark one member, or else all, as meant to run."""
+def _resume_repair(cluster: Cluster, member: str) -> dict[str, list[str]]:
+    """Mark one member, or else all, as meant to run; return the former marks."""
     if cluster.to_spec().is_stopped:
         cluster.note_start()
     rows = Member.objects.filter(cluster=cluster)
     rows = rows.filter(name=member) if member else rows
+    marks = {
+        row.name: [row.stopped_by, row.stopped_at.isoformat()]
+        for row in rows
+        if row.stopped_at
+    }
     rows.update(stopped_by="", stopped_at=None)
+    return marks
 
 
 def _describe_move(move: MemberMove) -> LogLine:

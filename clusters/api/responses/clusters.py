@@ -81,9 +81,9 @@ class NextActAnswer(Answer):
 
     offer = described(
         "How it is done: nothing, watch, resume, retry, accept, delete, adopt, "
-        "replace, remove, recover, start, restart, replace_ca, raise_quota, "
-        "free_space, clear_alarms, hosts, member, repair_commands, type (a command) "
-        "or no_way_out."
+        "disconnect, replace, remove, recover, start, restart, replace_ca, "
+        "raise_quota, free_space, clear_alarms, hosts, member, repair_commands, type "
+        "(a command) or no_way_out."
     )
     words = described("The action, as a short phrase.")
     does = described("The effect of the action.")

@@ -72,15 +72,19 @@ def find_lost_members(members: Sequence[MemberHealth]) -> Iterator[Finding]:
         )
 
 
+def advise_hand_over(name: str) -> Text:
+    return say(
+        "If they run from an export, hand the cluster over ({command}). Otherwise "
+        "stop them where they were started.",
+        command=f"etcdpanel cluster disconnect {name}",
+    )
+
+
 def runs_outside_warning(spec: ClusterSpec) -> Finding:
     """Report members that answer although the panel's own instances are stopped."""
     advice = say("Stop them where they were started.")
     if not spec.capabilities.local:
-        advice = say(
-            "If they run from an export, hand the cluster over ({command}). Otherwise "
-            "stop them where they were started.",
-            command=f"etcdpanel cluster disconnect {spec.name}",
-        )
+        advice = advise_hand_over(spec.name)
     return build_warning(
         code=RUNS_OUTSIDE,
         label=say("not stopped"),

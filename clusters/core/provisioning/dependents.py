@@ -4,7 +4,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.errors import Problem
+from clusters.core.errors import ConflictError, Problem
+from clusters.core.health.stopped import RUNS_OUTSIDE, advise_hand_over
 from clusters.core.text import NOTHING, Text, say
 
 # The kind of the live read that finds them
@@ -33,6 +34,7 @@ class Dependent:
     blocks_removal: bool = False
     is_running: bool = True
     may_be_export: bool = False
+    is_exported_member: bool = False
     member_of: str = ""
 
 
@@ -128,6 +130,22 @@ def explain_volumes_in_use(name: str, found: Sequence[Dependent]) -> tuple[Text,
         "The panel removes nothing that it did not create. Remove those first, even if "
         "they are stopped."
     )
+
+
+class RunsElsewhereError(ConflictError):
+    """A member cannot start, because another etcd runs on its data."""
+
+    def __init__(self, name: str, users: Sequence[Dependent]) -> None:
+        super().__init__(
+            say(
+                "No member was started, because the data in {volumes} is in use by "
+                "{users}.",
+                volumes=format_names(one.volume for one in users),
+                users=format_names(f"{one.name} ({one.host})" for one in users),
+            ),
+            code=RUNS_OUTSIDE,
+            advice=advise_hand_over(name),
+        )
 
 
 def advise_disconnect(name: str) -> Text:

@@ -30,6 +30,7 @@ class ActionKind(StrEnum):
     ACCEPT = "accept"
     ADOPT = "adopt"
     DELETE = "delete"
+    DISCONNECT = "disconnect"
     REPLACE = "replace"
     RECOVER = "recover"
     START = "start"

@@ -158,6 +158,12 @@ def _candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
 
 
 def _for_stopped_cluster(situation: ClusterSituation) -> Iterator[RecommendedAction]:
+    if situation.code == RUNS_OUTSIDE and not situation.spec.capabilities.local:
+        yield RecommendedAction(
+            offer=ActionKind.DISCONNECT,
+            words=say("Hand over the cluster"),
+            commands=(f"etcdpanel cluster disconnect {situation.spec.name}",),
+        )
     if situation.has_expired_ca:
         yield RecommendedAction(
             offer=ActionKind.REPLACE_CA, words=say("Replace the CAs")

@@ -2,14 +2,21 @@
 
 from collections.abc import Callable, Collection, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.names import instance_name
-from clusters.core.observed import ForeignProgram, ObservedInstance, RunState
+from clusters.core.observed import (
+    ForeignProgram,
+    ObservedCluster,
+    ObservedInstance,
+    RunState,
+)
+from clusters.core.plan.lifecycle import is_member_running
 from clusters.core.provisioning.dependents import Dependent
-from clusters.core.spec import ClusterSpec
+from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.drivers.base import networks_of
 from clusters.engine import wiring
 from clusters.engine.hosts.left_behind import may_hold_unsaved_writes
@@ -17,6 +24,8 @@ from clusters.engine.job import Backends
 from clusters.models import Cluster
 
 _COMPOSE_PROJECT = "com.docker.compose.project"
+_COMPOSE_SERVICE = "com.docker.compose.service"
+_RUNNING = {RunState.RUNNING, RunState.RESTARTING}
 
 
 def list_removed_volumes(spec: ClusterSpec, backends: Backends) -> dict[str, list[str]]:
@@ -48,6 +57,36 @@ def find_dependents(
     with ThreadPoolExecutor(max_workers=max(len(volumes), 1)) as threads:
         found = tuple(one for each in threads.map(ask, volumes) for one in each)
     return found, errors
+
+
+def find_replacements(
+    spec: ClusterSpec, backends: Backends, observed: ObservedCluster
+) -> list[Dependent]:
+    """Return what runs on the data of members that are down, in their place.
+
+    A backup container or an inactive unit is no such thing: it leaves the ports free.
+    """
+    found: list[Dependent] = []
+    for member in spec.members if not spec.capabilities.local else ():
+        host = observed.hosts.get(member.host)
+        if not (host and host.facts.usable) or is_member_running(spec, member, host):
+            continue
+        with suppress(BackendError):  # the steps report it
+            users = _find_volume_users(
+                spec, backends, member.host, [spec.volume(member)]
+            )
+            found += [
+                user
+                for user in users
+                if user.is_running
+                and (user.is_exported_member or _is_port_taken(spec, backends, member))
+            ]
+    return found
+
+
+def _is_port_taken(spec: ClusterSpec, backends: Backends, member: MemberSpec) -> bool:
+    driver, address = backends.drivers[member.host], spec.bind_address_of(member)
+    return bool(driver.busy_ports(address, [member.client_port], spec.instance(member)))
 
 
 def prepare_dependents_read(params: Mapping[str, Any]) -> Callable[[], Any]:
@@ -86,6 +125,7 @@ def _find_volume_users(
     driver, owner = backends.drivers[host], (backends.installation, spec.name)
     members = {spec.instance(member) for member in spec.members}
     members |= {instance_name(spec.name, old.member) for old in spec.old_data}
+    services = {member.name for member in spec.members}
     for name in volumes:
         others = [
             user
@@ -102,7 +142,11 @@ def _find_volume_users(
                 host=host,
                 volume=name,
                 blocks_removal=is_export or not isinstance(user, ForeignProgram),
+                is_running=not isinstance(user, ObservedInstance)
+                or user.state in _RUNNING,
                 may_be_export=is_member or _COMPOSE_PROJECT in user.labels,
+                is_exported_member=isinstance(user, ObservedInstance)
+                and (is_member or user.labels.get(_COMPOSE_SERVICE) in services),
             )
 
 
@@ -120,6 +164,6 @@ def find_network_users(
             yield Dependent(
                 name=found.name,
                 host=host,
-                is_running=found.state in {RunState.RUNNING, RunState.RESTARTING},
+                is_running=found.state in _RUNNING,
                 member_of=_find_other_cluster(spec, found),
             )

@@ -37,7 +37,7 @@ from clusters.models import (
 )
 from clusters.models.examinations import store_examination
 from clusters.models.key_backups import queue_key_copies
-from clusters.models.operation import OperationKind
+from clusters.models.operation import OperationKind, OperationState
 from clusters.models.unused_authorities import (
     delete_unused_authorities,
     keep_revocations,
@@ -143,6 +143,15 @@ def discard_new_members(operation: Operation) -> None:
     if names and not operation.touched:
         rows = Member.objects.filter(cluster__operations=operation, name__in=names)
         rows.filter(counts=False, etcd_id="").delete()
+
+
+def keep_members_stopped(operation: Operation, state: OperationState) -> None:
+    """Mark members as stopped again, if a start ends without having begun."""
+    if operation.touched or state == OperationState.SUCCEEDED:
+        return
+    rows = Member.objects.filter(cluster__operations=operation)
+    for name, (who, when) in operation.request.get("was_stopped", {}).items():
+        rows.filter(name=name).update(stopped_by=who, stopped_at=when)
 
 
 def discard_unused_authorities(operation: Operation) -> None:

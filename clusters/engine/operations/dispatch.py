@@ -8,6 +8,7 @@ from django.db.models.functions import Now
 
 from clusters.core.outcome import Failed
 from clusters.core.plan import PLAN_VERSION
+from clusters.core.provisioning.dependents import RunsElsewhereError
 from clusters.engine import routing, shutdown, wiring
 from clusters.engine.drill.cleanup import clean_up_drills
 from clusters.engine.external.permission import find_rejection
@@ -85,7 +86,7 @@ def _advance(journal: Journal) -> None:
         raise
     except OutdatedError as error:
         transitions.end_outdated(journal, error.failure)
-    except ProtectedClusterError as error:
+    except (ProtectedClusterError, RunsElsewhereError) as error:
         failure = Failed(code=error.code, why=error.text, advice=error.advice)
         transitions.end_outdated(journal, failure)
     except (OperationalError, InterfaceError) as error:

@@ -8,14 +8,16 @@ from typing import Any
 from clusters.core.errors import BackendError
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.observed import ObservedCluster
-from clusters.core.plan import Plan
+from clusters.core.plan import Plan, StepKind
 from clusters.core.plan.discovery import DNS_PIN
+from clusters.core.provisioning.dependents import RunsElsewhereError
 from clusters.core.spec import ClusterSpec
 from clusters.engine import wiring
 from clusters.engine.discovery.token_lifecycle import (
     save_discovery_config,
     with_fresh_token,
 )
+from clusters.engine.hosts.dependents import find_replacements
 from clusters.engine.hosts.inspection import inspect_hosts
 from clusters.engine.hosts.volume_data import inspect_volume_data
 from clusters.engine.job import Backends
@@ -26,7 +28,7 @@ from clusters.engine.operations.port_conflicts import (
 )
 from clusters.engine.operations.relocation import allocate_relocation_ports
 from clusters.engine.operations.subnet_conflicts import reallocate_subnet
-from clusters.models import Cluster, StepRecord
+from clusters.models import Cluster, Operation, StepRecord
 
 
 class _DefinitionChangedError(Exception):
@@ -71,6 +73,7 @@ def _freeze(journal: Journal) -> None:
     if operation.rules.rolls_back:
         spec = _allocate_resources(journal, operation.cluster, observed, backends)
     plan = operation.rules.planner(spec, observed)
+    _require_data_unused(operation, plan, requested, backends, observed)
 
     def save_definition() -> None:
         rows = Cluster.objects.select_for_update().filter(generation=generation)
@@ -84,6 +87,21 @@ def _freeze(journal: Journal) -> None:
         plan,
         save_definition,
     )
+
+
+def _require_data_unused(
+    operation: Operation,
+    plan: Plan,
+    spec: ClusterSpec,
+    backends: Backends,
+    observed: ObservedCluster,
+) -> None:
+    """Refuse a plan that starts members while an export runs in their place."""
+    starts = any(step.kind == StepKind.START_MEMBER for step in plan)
+    if not (starts and operation.rules.has_data):
+        return
+    if users := find_replacements(spec, backends, observed):
+        raise RunsElsewhereError(spec.name, users)
 
 
 def _freeze_own_spec(journal: Journal, requested: ClusterSpec) -> None:

@@ -54,6 +54,7 @@ from clusters.engine.operations.definition import (
     discard_new_members,
     discard_unused_authorities,
     get_planned_spec,
+    keep_members_stopped,
 )
 from clusters.engine.operations.drill_records import record_drill
 from clusters.engine.operations.journal import (
@@ -306,6 +307,7 @@ def _build_end_entry(
         cancel_open_steps(row)
         token_lifecycle.release_token(row, state)
         discard_new_members(row)
+        keep_members_stopped(row, state)
         if problem is None or problem.code not in epochs.CODES:
             discard_unused_authorities(row)  # another panel may have put them to use
         release_unused_ports(row)

@@ -74,7 +74,11 @@ from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.members.moves import MemberMove, build_move_request, move_fields
 from clusters.queries.members.replace import assumed_state, hosts_without_release
 from clusters.queries.members.space import build_space_request, with_recommended_options
-from clusters.queries.members.stop_start import build_start_request, build_stop_request
+from clusters.queries.members.stop_start import (
+    build_start_request,
+    build_stop_request,
+    find_outside_problem,
+)
 from clusters.queries.members.tls_changes import build_stage_request
 from clusters.queries.members.upgrades import ReleaseStepView, release_path
 from clusters.queries.members.validation import (
@@ -264,6 +268,8 @@ def member_change(
 
 def _validate(context: ChangeContext) -> tuple[Problem, ...]:
     spec, kind = context.spec, context.change_request.kind
+    if problem := find_outside_problem(spec):
+        return (problem,)
     needs_members = kind not in {*_NEEDS_NO_QUORUM, OperationKind.STOP}
     if needs_members and spec.is_stopped and not context.observed.serving:
         return (stopped_problem(spec.name),)

@@ -26,9 +26,6 @@ ChangePlan = tuple[tuple[MemberSpec, ...], Mapping[str, Any]]
 
 def validate_cluster_stop(context: ChangeContext) -> Iterator[Problem]:
     spec, observed = context.spec, context.observed
-    if problem := _find_outside_problem(spec):
-        yield problem
-        return
     is_down = not any(m.name in observed.running for m in spec.members)
     if is_down and all(member.is_stopped for member in _existing(context)):
         text = say("{name} is already stopped.", name=spec.name)
@@ -53,9 +50,6 @@ def build_stop_request(context: ChangeContext) -> ChangePlan:
 def validate_cluster_start(context: ChangeContext) -> Iterator[Problem]:
     """Leave out the members that cannot start, if the others make a quorum."""
     spec, observed = context.spec, context.observed
-    if problem := _find_outside_problem(spec):
-        yield problem
-        return
     if all(m.name in observed.running and not m.is_stopped for m in spec.peers):
         text = say("{name} is already running.", name=spec.name)
         yield field_problem("members", "member_running", text)
@@ -88,7 +82,7 @@ def build_start_request(context: ChangeContext) -> ChangePlan:
     return (), {"members": names}
 
 
-def _find_outside_problem(spec: ClusterSpec) -> Problem | None:
+def find_outside_problem(spec: ClusterSpec) -> Problem | None:
     """The panel cannot stop an export's members, which have the ports and the data."""
     rows = Observation.objects.filter(
         cluster__name=spec.name, facts__code=stopped.RUNS_OUTSIDE

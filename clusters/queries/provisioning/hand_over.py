@@ -14,6 +14,7 @@ from clusters.models.credentials import LoginLostError
 from clusters.models.key_backups import current_backups
 from clusters.models.protection import require_unprotected
 from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.members.stop_start import find_outside_problem
 from clusters.queries.provisioning.removals import preview_removal
 from clusters.queries.texts import translate
 from clusters.queries.tls.expiry import certificate_expiry
@@ -175,7 +176,14 @@ def _tls_notes(
 
 
 def _member_notes(spec: ClusterSpec) -> Iterator[Text]:
-    for host in dict.fromkeys(m.host for m in spec.members if m.is_stopped):
+    hosts = dict.fromkeys(m.host for m in spec.members if m.is_stopped)
+    if find_outside_problem(spec):
+        hosts.clear()
+        yield say(
+            "Members that were started outside the panel keep running. The panel's own "
+            "stay stopped. Do not start them: they have the same ports."
+        )
+    for host in hosts:
         stopped = [member for member in spec.on(host) if member.is_stopped]
         instances = [spec.instance(member) for member in stopped]
         names = " ".join(instances)

@@ -27,6 +27,7 @@ from clusters.models import (
 )
 from clusters.queries import ChangeRequest
 from clusters.queries.prometheus.targets import TargetFilter, member_targets
+from clusters.queries.provisioning.hand_over import preview_hand_over
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR
 
@@ -259,7 +260,9 @@ def test_a_member_that_had_exited_does_not_start_at_the_next_boot(cluster, chang
     assert driver.find_instance("a-etcd2").restart_policy == "unless-stopped"
 
 
-def test_members_that_run_from_an_export_are_to_be_handed_over(cluster, monkeypatch):
+def test_members_that_run_from_an_export_are_to_be_handed_over(
+    cluster, monkeypatch, admin_client
+):
     Member.objects.update(stopped_at=timezone.now(), stopped_by="ann")
     monkeypatch.setattr(
         "clusters.engine.health.stopped.is_member_running", lambda *_: False
@@ -269,6 +272,66 @@ def test_members_that_run_from_an_export_are_to_be_handed_over(cluster, monkeypa
 
     assert page.verdict.code == "runs_outside_panel"
     assert "etcdpanel cluster disconnect a" in page.verdict.do
-    assert page.next_act is None
-    for kind in ("start_cluster", "stop_cluster"):
+    assert page.next_act.offer == "disconnect"
+    assert 'class="button primary" href="/clusters/a/disconnect/"' in (
+        admin_client.get("/clusters/a/").text
+    )
+    assert "docker start" not in str(preview_hand_over("a").as_json())
+    for kind in ("start_cluster", "stop_cluster", "restart"):
         assert get_rejection_codes(kind, **CONSENT) == ["runs_outside_panel"]
+
+
+def run_export(world):
+    labels = {"com.docker.compose.project": "a", "com.docker.compose.service": "etcd1"}
+    world.add_instance("a-etcd1-1", labels=labels, volume="a-etcd1-data")
+
+
+@pytest.mark.parametrize(
+    ("kind", "member"), [("start_cluster", ""), ("start", "etcd1")]
+)
+def test_a_start_on_the_data_of_an_export_changes_nothing(
+    stopped, world, change, kind, member
+):
+    run_export(world)
+    marks = Member.objects.values_list("name", "stopped_by", "stopped_at")
+    before = list(marks.all())
+
+    refused = change(kind, member)
+
+    assert (refused.state, refused.code) == ("rejected", "runs_outside_panel")
+    assert "a-etcd1-data is in use by a-etcd1-1 (world)" in refused.explanation
+    assert "etcdpanel cluster disconnect a" in refused.advice
+    assert list(marks.all()) == before
+    assert observe().verdict.state == "stopped"
+    world.crash("a-etcd1-1")
+    assert change("start_cluster").state == "succeeded"
+
+
+def test_a_backup_container_does_not_prevent_a_start(stopped, world, change):
+    labels = {"com.docker.compose.project": "a", "com.docker.compose.service": "backup"}
+    world.add_instance("a-backup-1", labels=labels, volume="a-etcd1-data")
+    assert change("start_cluster").state == "succeeded"
+
+
+def test_a_restore_is_refused_while_an_export_runs(stopped, world, finish):
+    run_export(world)
+    before = world.things()
+    snapshot = str(Snapshot.objects.get().pk)
+
+    refused = finish(actions.restore_in_place(ACTOR, snapshot, confirm="a"))
+
+    assert (refused.state, refused.code) == ("rejected", "runs_outside_panel")
+    assert world.things() == before
+
+
+def test_a_repair_does_not_start_a_member_beside_its_export(cluster, world, finish):
+    world.remove("a-etcd1")
+    run_export(world)
+    for _ in range(2):
+        observe()
+        sweep.check_clusters()
+
+    refused = finish(Operation.objects.get(kind="repair"))
+
+    assert (refused.state, refused.code) == ("rejected", "runs_outside_panel")
+    assert "a-etcd1" not in world.things()["instances"]
