@@ -33,13 +33,15 @@ def stopped_error(name: str, code: str) -> Unavailable:
     return Unavailable(IS_STOPPED, code=code, advice=start_advice(name))
 
 
-def summarize_stopped(who: str, when: str) -> HealthSummary:
+def summarize_stopped(who: str, when: str, *, is_intact: bool = True) -> HealthSummary:
     why = say(
         "Stopped by {who} ({when} UTC). Its data is kept, and it stays stopped until a "
         "user starts it.",
         who=who,
         when=when,
     )
+    if not is_intact:
+        why = say("Stopped by {who} ({when} UTC).", who=who, when=when)
     return HealthSummary(state=ClusterState.STOPPED, what=IS_STOPPED, why=why)
 
 

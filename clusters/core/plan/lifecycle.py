@@ -38,7 +38,8 @@ _REMOVAL_PHASES = (
     {StepKind.REMOVE_MEMBER, StepKind.DETACH_STORE, StepKind.LEAVE_NETWORK},
     {StepKind.REMOVE_DNS},
     {StepKind.REMOVE_NETWORK},
-    {StepKind.REMOVE_VOLUME, StepKind.REMOVE_OLD_DATA},
+    {StepKind.REMOVE_OLD_DATA},  # first, since it may wait for a former host
+    {StepKind.REMOVE_VOLUME},
     {StepKind.FORGET_CLUSTER},
 )
 _SKIPPED = say("a rollback had to skip it")
@@ -95,7 +96,8 @@ def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     the check is repeated after each phase that takes time.
     """
     removal = list(_removal_steps(spec, observed, say("the cluster is being deleted")))
-    snapshot = list(safety_snapshot_steps(spec))
+    backup = say("backing up the cluster's data")
+    snapshot = [replace(step, cause=backup) for step in safety_snapshot_steps(spec)]
     causes = (
         say("everything is checked before the first change"),
         *(say("the snapshot took time") for _ in snapshot),
@@ -105,12 +107,11 @@ def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         Step(kind=StepKind.CHECK_REMOVAL, target=spec.name, cause=cause, turn=turn)
         for turn, cause in enumerate(causes, start=1)
     )
-    members, dns, networks, data, definition = (
+    members, dns, *rest = (
         [step for step in removal if step.kind in kinds] for kinds in _REMOVAL_PHASES
     )
     late = last_writes_steps(spec) if snapshot and not spec.is_stopped else []
-    checked = ([first], snapshot, again, members, late, dns, [last])
-    return in_phases((*checked, networks, data, definition))
+    return in_phases(([first], snapshot, again, members, late, dns, [last], *rest))
 
 
 def plan_create_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

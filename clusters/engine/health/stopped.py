@@ -46,7 +46,8 @@ def account_for_stop(
             saved.update(final_snapshot="")
         return stopped.with_running_members(summary, running), [running, *warnings]
     when, who = max((row.stopped_at, row.stopped_by) for row in rows if row.stopped_at)
-    return stopped.summarize_stopped(who, f"{when:%Y-%m-%d %H:%M}"), warnings
+    time = f"{when:%Y-%m-%d %H:%M}"
+    return stopped.summarize_stopped(who, time, is_intact=not warnings), warnings
 
 
 def _find_running_members(

@@ -44,6 +44,17 @@ class RemovalView:
     is_managed: bool = True
 
     @property
+    def awaited_hosts(self) -> list[str]:
+        """Return the unreachable hosts that have members."""
+        used = {member.host for member in self.members}
+        return [host for host in self.unreachable if host in used]
+
+    @property
+    def skipped_hosts(self) -> list[str]:
+        """Return the unreachable hosts that have only old data."""
+        return [host for host in self.unreachable if host not in self.awaited_hosts]
+
+    @property
     def suggests_snapshot(self) -> bool:
         """Return whether the data is removed, and a final snapshot can be taken."""
         is_creating = self.running is not None and self.running.kind == "create"

@@ -186,6 +186,7 @@ def test_a_start_leaves_out_a_member_that_lost_its_data(stopped, world, change):
     world.remove("a-etcd2")
     world.remove("a-etcd2-data")
     assert list_warnings() == ["stopped_member_lost"]
+    assert "data is kept" not in str(observe().verdict)
     assert change("start_cluster").explanation == "The cluster serves without etcd2."
     assert observe().next_act.offer == "replace"
 

@@ -178,6 +178,15 @@ def test_mounted_old_data_refuses_the_delete(cluster, world, change, remove):
     assert old["volume"] in world.things()["volumes"]
 
 
+def test_a_failure_at_old_data_leaves_the_current_data(cluster, world, change, remove):
+    assert change("remove", "etcd3", accept=["size_even"]).state == "succeeded"
+    (old,) = Cluster.objects.get().old_data
+    world.refuse("remove_volume", old["volume"])
+
+    assert remove().state == "failed"
+    assert {"a-etcd1-data", "a-etcd2-data"} <= set(world.things()["volumes"])
+
+
 def test_the_data_of_an_export_is_not_erased_by_a_retry(cluster, world, remove, retry):
     world.add_instance("a-etcd1-1", labels=COMPOSE, volume="a-etcd1-data")
 
