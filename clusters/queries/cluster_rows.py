@@ -18,9 +18,9 @@ from clusters.core.health.status import ClusterState
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.reconfiguration.upgrades import is_behind
 from clusters.core.spec import HostKind
-from clusters.core.text import say
+from clusters.core.text import NOTHING, Text, say
 from clusters.core.tls_state import TlsState
-from clusters.models import Cluster, Member, Operation
+from clusters.models import Cluster, HandedOverCluster, Member, Operation
 from clusters.models.compiled import compiled_once
 from clusters.models.load_facts import has_lease_gain
 from clusters.models.operation import ACTIVE_STATES
@@ -94,6 +94,11 @@ class ClusterRow:
     unchecked: int = 0
     operation_variant: str | None = None
     findings: tuple[FindingView, ...] = ()
+
+    @property
+    def export_format(self) -> str:
+        """Return the format to offer first; units keep their data only as units."""
+        return "systemd" if self.host_kind == HostKind.SYSTEMD else "compose"
 
     @property
     def shortage(self) -> FindingView | None:
@@ -213,12 +218,24 @@ def find_cluster(name: str) -> Cluster:
     return cluster
 
 
+def _describe_hand_over(name: str) -> Text:
+    if not (
+        name.isprintable() and HandedOverCluster.objects.filter(name=name).exists()
+    ):
+        return NOTHING
+    return say(
+        "It was handed over. Connect it as an external cluster, or take it back from "
+        "the page of one of its hosts."
+    )
+
+
 def _load_cluster(name: str) -> Cluster:
     cluster = next(iter(_read_cluster(name)), None)
     if cluster is None:
         raise NotFoundError(
             say("There is no cluster named {name}.", name=name[:60]),
             code="no_such_cluster",
+            advice=_describe_hand_over(name),
         )
     _prefetch_members(cluster)
     return cluster

@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from textwrap import wrap
 
-from clusters.core.compose.exporter import compose_up_command, export_compose
+from clusters.core.compose.exporter import NETWORK, compose_up_command, export_compose
 from clusters.core.discovery.dns import build_zone, client_records, zone_lines
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.exports.shell import export_commands, last_command
@@ -64,8 +64,13 @@ class Export:
         return "\n".join(f"# {name}\n{text}" for name, text in self.files)
 
 
-def export_cluster(name: str, format_name: str) -> Export:
-    """Export the cluster in one of FORMATS, or as its DEFINITION."""
+def export_cluster(
+    name: str, format_name: str, *, keeps_network: bool = False
+) -> Export:
+    """Export the cluster in one of FORMATS, or as its DEFINITION.
+
+    With `keeps_network`, the cluster's own network counts as an existing one.
+    """
     require_managed(name)
     if format_name == DEFINITION:
         file = (f"{name}.yaml", export_definition(find_cluster(name).name))
@@ -78,6 +83,8 @@ def export_cluster(name: str, format_name: str) -> Export:
         text = say("There is no cluster named {name}.", name=name[:60])
         raise NotFoundError(text, code="no_such_cluster")
     spec = cluster.to_spec()
+    if keeps_network:
+        spec = replace(spec, network=spec.network_name)
     media, write = _WRITERS[format_name]
     candidates = host_candidates()
     files: list[tuple[str, str]] = []
@@ -136,6 +143,11 @@ def _comments(spec: ClusterSpec, command: str, where: list[str]) -> tuple[str, .
         data = say(
             "It starts empty: the processes keep their data in folders, not in volumes."
         )
+    if spec.capabilities.units:
+        data = say(
+            "It starts EMPTY, on the cluster's endpoints. To keep the data, export the "
+            "format systemd instead."
+        )
     stop = say("First stop the panel's members, which use the same ports:")
     last = say(
         "Once the members serve, disconnect the cluster in the panel. Do not delete it "
@@ -152,10 +164,32 @@ def _comments(spec: ClusterSpec, command: str, where: list[str]) -> tuple[str, .
         translate(stop),
         f"  etcdpanel cluster stop {spec.name}",
         *wrap(translate(data), _COLUMNS),
+        *_network_notice(spec),
         *tls_notice(spec, "compose"),
         *wrap(translate(last), _COLUMNS),
         f"  {last_command(spec)}",
     )
+
+
+def _network_notice(spec: ClusterSpec) -> tuple[str, ...]:
+    """Say whether containers on the cluster's network still reach the members."""
+    network = spec.network_name
+    if not spec.capabilities.networks:
+        return ()
+    if spec.owns_network:
+        text = say(
+            "Compose creates a new network. If applications connect through {network}, "
+            "replace the file's top-level networks with this line:",
+            network=network,
+        )
+        line = f"networks: {{{NETWORK}: {{name: {network}, external: true}}}}"
+        return (*wrap(translate(text), _COLUMNS), f"  {line}")
+    text = say(
+        "The members stay on the network {network}, where applications reach them. On "
+        "a machine that lacks it, create it first.",
+        network=network,
+    )
+    return tuple(wrap(translate(text), _COLUMNS))
 
 
 def _commands(spec: ClusterSpec, repository: str, host: str) -> _Files:

@@ -5,8 +5,9 @@ from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
 from clusters import queries
+from clusters.actions.provisioning.dependents import export_for_clients
 from clusters.actions.tls.key_export import export_ca_keys, export_keys
-from clusters.queries.exports import DEFINITION, FORMATS, export_cluster
+from clusters.queries.exports import DEFINITION, FORMATS
 from clusters.queries.tls.ca_keys import CA_KEYS
 from clusters.web.responses import get_actor, handle_panel_errors
 
@@ -17,7 +18,7 @@ def show(request: HttpRequest, name: str, form: str) -> HttpResponse:
     """Show the files of one export format, with links to the other formats."""
     context = {
         "cluster": queries.cluster_row(name),
-        "export": export_cluster(name, form),
+        "export": export_for_clients(get_actor(request), name, form),
         "formats": (*FORMATS, DEFINITION),
     }
     return render(request, "exports/detail.html", context)
@@ -30,7 +31,7 @@ def download(request: HttpRequest, name: str, form: str, file: str) -> HttpRespo
     if form == CA_KEYS:
         exported = export_ca_keys(get_actor(request), name)
     else:
-        exported = export_cluster(name, form)
+        exported = export_for_clients(get_actor(request), name, form)
     if file in exported.key_scripts:
         exported = export_keys(get_actor(request), name, form)
     text = dict(exported.files).get(file)

@@ -18,6 +18,7 @@ from clusters.core.provisioning.dependents import (
 from clusters.core.spec import HostKind
 from clusters.live_reads.reader import LiveReader, Read
 from clusters.models import Cluster, Installation
+from clusters.queries.exports import Export, export_cluster
 
 
 def preview_delete_problems(actor: Actor, name: str) -> list[Problem]:
@@ -43,6 +44,22 @@ def preview_delete_problems_of(
             found = [from_wire(Dependent, one) for one in read.result or ()]
             problems[cluster] = dependent_problems(cluster.name, found)
     return problems
+
+
+def export_for_clients(actor: Actor, name: str, format_name: str) -> Export:
+    """Export a cluster; a Compose file keeps a network that other containers use."""
+    exported = export_cluster(name, format_name)
+    if format_name != "compose":
+        return exported
+    cluster = find_cluster(name)
+    authorize(actor, AccessLevel.VIEW, cluster=cluster)
+    spec = cluster.to_spec()
+    if spec.capabilities.networks and spec.owns_network:
+        with suppress(PanelError):  # the file says how to keep the network
+            found = _read([cluster])[cluster].result or ()
+            if any(not from_wire(Dependent, one).volume for one in found):
+                return export_cluster(name, format_name, keeps_network=True)
+    return exported
 
 
 def _may_have_dependents(cluster: Cluster) -> bool:

@@ -16,6 +16,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
+from clusters.actions.provisioning.dependents import export_for_clients
 from clusters.actions.tls.key_export import export_ca_keys, export_keys
 from clusters.api.base import ApiView, parse_query
 from clusters.api.errors import group_by_field
@@ -39,7 +40,6 @@ from clusters.core.errors import SpecError
 from clusters.queries import PlanPreview
 from clusters.queries.compose.import_preview import ImportView
 from clusters.queries.exports import Export as Exported
-from clusters.queries.exports import export_cluster
 
 ZIP = "application/zip"
 _NO_STORE = {"Cache-Control": "no-store"}
@@ -98,7 +98,7 @@ class Export(ManagedClusterApiView):
         elif query["keys"]:
             exported = export_keys(self.get_actor(), name, query["format"])
         else:
-            exported = export_cluster(name, query["format"])
+            exported = export_for_clients(self.get_actor(), name, query["format"])
         if isinstance(request.accepted_renderer, JSONRenderer):
             body = {"format": exported.format, "files": dict(exported.files)}
             return Response(serialize(FilesAnswer, body), headers=_NO_STORE)

@@ -2,8 +2,8 @@
 
 Volumes keep the panel's names and are not external, so Compose reuses existing ones
 with their data and creates missing ones. Compose rejects a network that it did not
-create, so it creates its own; no ID depends on that. Containers have no fixed name,
-because the panel's stopped containers may still hold those names.
+create, so it creates its own unless the spec has an existing one; no ID depends on
+that. Containers have no fixed name, because the panel's stopped ones may still hold it.
 """
 
 from typing import Any

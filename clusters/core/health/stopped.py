@@ -35,8 +35,8 @@ def stopped_error(name: str, code: str) -> Unavailable:
 
 def summarize_stopped(who: str, when: str, *, is_intact: bool = True) -> HealthSummary:
     why = say(
-        "Stopped by {who} ({when} UTC). Its data is kept, and it stays stopped until a "
-        "user starts it.",
+        "Stopped at {when} UTC by {who}. Its data is kept, and it stays stopped until "
+        "a user starts it.",
         who=who,
         when=when,
     )

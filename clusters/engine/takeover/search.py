@@ -6,7 +6,7 @@ from dataclasses import replace
 from urllib.parse import urlsplit
 
 from clusters.core.discovery_config import DnsKind
-from clusters.core.errors import NotFoundError
+from clusters.core.errors import NotFoundError, Problem
 from clusters.core.etcd.access import Credentials
 from clusters.core.labels import ANY_INSTALLATION
 from clusters.core.members.adoption import (
@@ -16,13 +16,16 @@ from clusters.core.members.adoption import (
     member_of_volume,
 )
 from clusters.core.observed import RunState
+from clusters.core.provisioning.dependents import format_names
 from clusters.core.spec import ClusterSpec, HostKind
 from clusters.core.takeover.draft import draft_spec
 from clusters.core.takeover.records import newest_records
 from clusters.core.takeover.survey import (
+    MEMBERS_UNKNOWN,
     Survey,
     derive_definition,
     find_problems,
+    member_list,
     refusal,
     select_members,
 )
@@ -134,6 +137,7 @@ class _Search:
         definition = derive_definition(draft, found, sorted(ids))
         # Without the keys no member answers, which is no problem of its own.
         problems = keys.find_problems(self._name, members) or [
+            *self._find_exports(definition.spec, members),
             *keys.find_warnings(members),
             *find_problems(definition.spec, found),
         ]
@@ -146,6 +150,29 @@ class _Search:
             revoked=dict(keys.revoked),
             problems=tuple(problems),
         )
+
+    def _find_exports(
+        self, spec: ClusterSpec, members: Sequence[FoundMember]
+    ) -> Iterator[Problem]:
+        """Yield a note if something else uses the data of members that are down."""
+        users = [
+            f"{user.name} ({one.host})"
+            for one in members
+            if one.instance.state != RunState.RUNNING
+            for user in self._drivers[one.host].find_volume_users(one.config.volume)
+            if user.name != one.instance.name
+        ]
+        if users and not member_list(members):
+            text = say(
+                "The data of {name} is in use by {users}. If that is an export, stop "
+                "it before you start the panel's members, or connect it as an external "
+                "cluster instead.",
+                name=spec.name,
+                users=format_names(users),
+            )
+            yield Problem(
+                field="name", code=MEMBERS_UNKNOWN, text=text, can_accept=True
+            )
 
     def _read_instances(self) -> list[FoundMember]:
         """Return each instance once. Two hosts on one engine both list it."""

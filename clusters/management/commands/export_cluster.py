@@ -7,12 +7,13 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions.provisioning.dependents import export_for_clients
 from clusters.actions.submission import AccessLevel
 from clusters.actions.tls.key_export import export_ca_keys, export_keys
 from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand, choices_help
 from clusters.management.files import write_files
-from clusters.queries.exports import DEFINITION, FORMATS, export_cluster
+from clusters.queries.exports import DEFINITION, FORMATS
 
 
 class Command(PanelCommand):
@@ -64,7 +65,7 @@ class Command(PanelCommand):
         elif args.keys:
             exported = export_keys(self.actor, args.name, args.format)
         else:
-            exported = export_cluster(args.name, args.format)
+            exported = export_for_clients(self.actor, args.name, args.format)
         paths = (
             write_files(Path(args.to), dict(exported.files), is_private=is_private)
             if args.to

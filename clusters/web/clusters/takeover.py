@@ -11,6 +11,7 @@ from django.views.decorators.http import require_http_methods
 
 from clusters.actions.members.takeover import survey_takeover, take_over_cluster
 from clusters.core.errors import Problem, SpecError
+from clusters.models import HandedOverCluster, Installation
 from clusters.queries.members.takeover import takeover_view
 from clusters.queries.texts import translate
 from clusters.web.parameters import text_param
@@ -52,6 +53,8 @@ def _render(
     context = {
         "name": name,
         "found": view,
+        "is_handed_over": HandedOverCluster.objects.filter(name=name).exists(),
+        "own_panel": Installation.mark(),
         "refusals": [translate(p.text) for p in problems if not p.can_accept],
         "warnings": warnings.items(),
         "accepted": request.POST.getlist("accept"),

@@ -17,7 +17,7 @@ from clusters.core.provisioning.fields import CLUSTER_FIELDS, FieldKind
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import BootstrapMode
 from clusters.forms import option_texts
-from clusters.models import Cluster, Operation, Snapshot, Store
+from clusters.models import Cluster, HandedOverCluster, Operation, Snapshot, Store
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress, cluster_page, store_list
 from clusters.queries.backups.rewind import find_rewound_snapshot
@@ -112,7 +112,7 @@ def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
         address = keep_revision_url(operation)
         return (Link(words=label, address=address),) if address else ()
     if operation.kind != OperationKind.CREATE or not operation.can_retry:
-        return tuple(_final_snapshot_links(operation))
+        return (*_hand_over_links(operation), *_final_snapshot_links(operation))
     return (*_store_links(operation), *_edit_links(operation))
 
 
@@ -133,6 +133,15 @@ def new_store_links(request: HttpRequest, operation: OperationProgress) -> list[
         )
         for name, protocol in stores.values_list("name", "protocol")
     ]
+
+
+def _hand_over_links(operation: OperationProgress) -> Iterator[Link]:
+    is_gone = (
+        operation.kind == OperationKind.DISCONNECT and not operation.cluster_exists
+    )
+    if is_gone and HandedOverCluster.objects.filter(name=operation.cluster).exists():
+        words = _("Connect it as an external cluster…")
+        yield Link(words=words, address=reverse("cluster_connect"))
 
 
 def _final_snapshot_links(operation: OperationProgress) -> Iterator[Link]:

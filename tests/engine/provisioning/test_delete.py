@@ -1,9 +1,11 @@
 """A delete checks everything before it removes anything, and says what it has done."""
 
 import json
+import re
 from types import SimpleNamespace
 
 import pytest
+import yaml
 from django.utils import timezone
 
 from clusters import actions
@@ -441,3 +443,18 @@ def test_the_final_snapshot_is_live_if_a_foreign_unit_serves_the_data(
     monkeypatch.setattr(snapshots, "save_stopped_cluster", lambda *_: pytest.fail("no"))
 
     assert remove(snapshot=True).final_snapshot
+
+
+@pytest.mark.usefixtures("live_reads")
+def test_an_export_keeps_the_network_of_attached_containers(admin, world):
+    def download():
+        return admin.client.get("/clusters/a/export/compose/compose.yml").text
+
+    kept = {"net": {"external": True, "name": "a-net"}}
+    assert yaml.safe_load(download())["networks"] == {"net": {}}
+    (advised,) = re.findall(r"^#   (networks: .*)", download(), re.MULTILINE)
+    assert yaml.safe_load(advised)["networks"] == kept
+
+    world.add_instance("app", "a-net")
+
+    assert yaml.safe_load(download())["networks"] == kept

@@ -14,6 +14,7 @@ from clusters.core.text import say
 from clusters.engine import sweep
 from clusters.engine.hosts import orphans
 from clusters.engine.steps.hosts import ForgetCluster
+from clusters.engine.takeover.search import survey_cluster
 from clusters.models import (
     Cluster,
     HandedOverCluster,
@@ -294,3 +295,20 @@ def test_only_an_admin_gets_the_ca_keys(form, client, django_user_model):
     ):
         assert client.get(path).status_code == 403
     assert "a-peer-ca.pem" not in client.get("/clusters/a/disconnect/").text
+
+
+def test_the_pages_say_that_it_was_handed_over(cluster, hand_over, admin_client):
+    done = hand_over()
+    result = admin_client.get(f"/operations/{done.id}/").text
+    assert "Connect it as an external cluster…" in result
+    assert "It was handed over." in admin_client.get("/clusters/a/").text
+    assert "It was handed over." not in admin_client.get("/clusters/b/").text
+
+
+def test_a_takeover_names_the_export_that_has_the_data(
+    cluster, world, change, hand_over
+):
+    change("stop_cluster", accept=["breaks_quorum"], confirm="a")
+    world.add_instance("a-etcd1-1", volume="a-etcd1-data")
+    hand_over()
+    assert "in use by a-etcd1-1 (world)" in str(survey_cluster("a").problems[0].text)

@@ -4,12 +4,14 @@ import json
 import os
 import re
 import subprocess
+from contextlib import closing, suppress
 
 import pytest
+from docker.errors import NotFound
 
 from tests import dependencies
 from tests.scenarios.discovery_setup import version
-from tests.scenarios.panels import remove_containers
+from tests.scenarios.panels import engine_client, remove_containers
 from tests.up.panels import until
 
 LINE = "3.6"
@@ -89,6 +91,25 @@ def text(discovery_panel, name, page):
 
 
 @pytest.fixture
+def application(name, page):
+    """Attach a container as Connect says; return a function that runs its etcdctl."""
+    with closing(engine_client()) as client:
+        image = client.containers.get(f"{name}-etcd1").image
+        container = client.containers.run(
+            image.id,
+            ["--data-dir=/data"],
+            entrypoint="/usr/local/bin/etcd",  # the image has no shell to keep it up
+            name=f"{name}-app",
+            network=f"{name}-net",
+            detach=True,
+        )
+        etcdctl = ["etcdctl", f"--endpoints=http://{name}-etcd1:2379"]
+        yield lambda *arguments: container.exec_run([*etcdctl, *arguments]).output
+        with suppress(NotFound):
+            container.remove(force=True)
+
+
+@pytest.fixture
 def stopped(discovery_panel, name, page):
     stop(discovery_panel.driven, name)
 
@@ -111,10 +132,11 @@ def test_exported_cluster_keeps_its_data_and_cluster_id(
 
 
 def test_the_instructions_end_with_a_cluster_that_the_panel_leaves_alone(
-    discovery_panel, name, page, text, tmp_path
+    discovery_panel, name, page, application, tmp_path
 ):
     panel, endpoint = discovery_panel.driven, page["endpoints"][0]
     file = tmp_path / "compose.yml"
+    (text,) = panel.get(f"/clusters/{name}/export/?format=compose")["files"].values()
     file.write_text(text)
     verbs = re.findall(rf"^#   etcdpanel cluster (\w+) {name}$", text, re.MULTILINE)
     assert verbs == ["stop", "disconnect"]
@@ -126,6 +148,7 @@ def test_the_instructions_end_with_a_cluster_that_the_panel_leaves_alone(
     compose(file, "up", "--detach")
     try:
         etcdctl_until_success(endpoint, "put", "written", "after")
+        until(lambda: b"after" in application("get", "written"))
         until(lambda: "cluster disconnect" in str(panel.get(f"/clusters/{name}/")))
         refused = panel.ask("POST", f"/clusters/{name}/start/", {})[1]
         assert refused["code"] == "runs_outside_panel"

@@ -134,3 +134,15 @@ def test_failed_member_shows_its_last_log_lines(visitor, demo):
     text = visitor.get("/clusters/demo/members/").root.id("members").text
     assert "with the same name. Give each a name of its own." in text
     assert "Last log lines found duplicate name" in text
+
+
+def test_units_are_not_led_to_an_export_that_starts_empty(visitor):
+    host = builders.host_row("vm", kind="systemd")
+    builders.cluster_row("units", host=host)
+    links = [a["href"] for a in visitor.get("/clusters/units/").root.all("a")]
+    assert "/clusters/units/export/systemd/" in links
+    page = visitor.get("/clusters/units/export/compose/")
+    assert "EMPTY" in page.root.id("starts-empty").text
+    assert "EMPTY" in page.root.id("text-1").text
+    assert "Run it without the panel" not in page.text
+    assert "Disconnecting alone" in visitor.get("/clusters/units/export/systemd/").text
