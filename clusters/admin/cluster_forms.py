@@ -58,10 +58,7 @@ class AcceptField(forms.MultipleChoiceField):
     def show_warnings(self, warnings: dict[str, str]) -> None:
         if warnings:
             self.widget = AdminCheckboxes()
-            self.choices = [
-                (code, format_html("<b>{}</b>: {}", code, text))
-                for code, text in warnings.items()
-            ]
+            self.choices = list(warnings.items())
 
 
 class DatalistInput(forms.TextInput):

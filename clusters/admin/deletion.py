@@ -75,7 +75,8 @@ class DeletionForm(forms.Form):
                 self.add_error(f"confirm_{cluster.pk}", message)
         if not any(typed.values()):
             message = _("Type the name of the cluster to delete.")
-            self.add_error(f"confirm_{self.clusters[0].pk}", message)
+            first = min(self.clusters, key=lambda cluster: cluster.is_protected)
+            self.add_error(f"confirm_{first.pk}", message)
         return cleaned
 
     def lines(self) -> Iterator[tuple[Cluster, RemovalView, dict[str, Any]]]:
@@ -192,6 +193,7 @@ def _render_page(
             if only_disconnects
             else _("Delete clusters and their data"),
             "only_disconnects": only_disconnects,
+            "can_delete": not all(cluster.is_protected for cluster in form.clusters),
             "opts": admin.opts,
             "media": admin.media,
             "form": form,

@@ -24,6 +24,9 @@ _PARTS = re.compile(
     r"|“\{command\}”|\{(?:command|issue|add)\}",
     re.ASCII,
 )
+# In parentheses, a link can stand for a command that has no flags.
+_PLAIN_COMMAND = re.compile(rf"{_COMMAND}(?: [a-z0-9][a-z0-9-]*)*")
+_COMMAND_ASIDE = re.compile(r"(?<=[(\uff08])\{command\}(?=[)\uff09])")
 
 
 @cache
@@ -39,7 +42,10 @@ def mark_commands(text: Text) -> Text:
         for name, value in text.params.items()
         if name in {"flag", "flags"} and isinstance(value, str)
     }
-    return Text(_mark(text.template), {**text.params, **flags})
+    template, command = text.template, text.params.get("command")
+    if isinstance(command, str) and _PLAIN_COMMAND.fullmatch(command):
+        template = _COMMAND_ASIDE.sub(command, template)
+    return Text(_mark(template), {**text.params, **flags})
 
 
 @lru_cache(maxsize=4096)

@@ -66,6 +66,8 @@ def _render_marks(page: str, request: HttpRequest) -> str:
     def render(found: re.Match[str]) -> str:
         can_link = not any(inside[name] for name in _WITHOUT_LINKS)
         part = html.unescape(_unmark(found[1]))
+        if inside["label"] and " --accept " in part and _PARENTHESES.fullmatch(part):
+            return ""  # the label's checkbox does that
         return _render_part(part, request if can_link else None)
 
     for at in range(0, len(pieces), 4):

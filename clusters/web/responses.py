@@ -78,6 +78,13 @@ def render_error(
 ) -> HttpResponse:
     status = status or error_status(error)
     context = error_context(error) | {"status": status}
+    match = request.resolver_match
+    if (
+        isinstance(error, ConflictError)
+        and match
+        and match.route.startswith("clusters/<")
+    ):
+        context["cluster_name"] = match.kwargs["name"]
     return render(request, "error.html", context, status=status)
 
 

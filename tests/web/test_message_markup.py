@@ -122,3 +122,10 @@ def test_every_command_that_a_page_can_name_has_a_page():
     }
     missing = {one for one in named & VERBS.keys() if find_page(one) is None}
     assert missing == WITHOUT_PAGE
+
+
+def test_a_command_parameter_in_parentheses_is_a_link_unless_it_has_flags(show):
+    template, command = "Start it first ({command}).", "etcdpanel cluster start a"
+
+    assert '(<a href="/clusters/a/start/">Start' in show(template, command=command)
+    assert "--wait</code>" in show(template, command=f"{command} --wait")

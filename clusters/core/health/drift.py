@@ -59,7 +59,7 @@ def _host_drift(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Text]:
             yield from _instance_drift(spec, member, instance)
         if member.name in observed.outdated:
             yield say(
-                "recreate {name}: a rollback had to skip it, so its settings may "
+                "recreate {name}: an unfinished change left it with settings that may "
                 "differ from the cluster's.",
                 name=member.name,
             )

@@ -10,6 +10,8 @@ from clusters.core.spec import ClusterSpec
 
 # etcd rejects new members for this long after a voter starts.
 _SETTLING_SECONDS = 5
+# A member that stops waits for its open requests, up to etcd's request timeout of 7 s.
+_DRAINING_SECONDS = 8
 _COPY_BYTES_PER_SECOND = 50 * 1024**2
 _STEP_SECONDS = {
     StepKind.START_MEMBER: 2,
@@ -73,6 +75,15 @@ def estimate_seconds(plan: Plan, db_size: int) -> int:
     copies = moved * db_size // _COPY_BYTES_PER_SECOND
     settling = max(joins - 1, 0) * _SETTLING_SECONDS
     return copies + settling + sum(_STEP_SECONDS.get(step.kind, 0) for step in plan)
+
+
+def estimate_stop_seconds(plan: Plan, db_size: int) -> int:
+    """Estimate the duration of a cluster's stop while clients are connected."""
+    phases = {step.needs for step in plan if step.kind == StepKind.STOP_MEMBER}
+    saves = {StepKind.SAVE_BEFORE_STOP, StepKind.SAVE_AFTER_STOP}
+    copies = sum(step.kind in saves for step in plan)
+    copy_seconds = 1 + db_size // _COPY_BYTES_PER_SECOND
+    return len(phases) * _DRAINING_SECONDS + copies * copy_seconds
 
 
 def _quorum_states(

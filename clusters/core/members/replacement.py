@@ -22,8 +22,12 @@ def replace_problems(
     *,
     is_lost: bool,
     is_host_usable: bool = True,
+    is_marked: bool = False,
 ) -> Iterator[Problem]:
-    """Yield the problems with a replacement; `serving` names the serving members."""
+    """Yield the problems with a replacement; `serving` names the serving members.
+
+    `is_marked` means that the stored member list marks the member as removed.
+    """
     if member.role == Role.PROXY:
         yield _problem(
             "member_is_proxy",
@@ -55,6 +59,13 @@ def replace_problems(
         )
     if not is_lost:
         text = _not_lost_message(member, is_host_usable=is_host_usable)
+        if is_marked and is_host_usable:
+            text = say(
+                "{name} must be replaced before an upgrade to etcd 3.6, which would "
+                "expel it. The panel sets its data aside and copies it again from the "
+                "other members, so no data is lost.",
+                name=member.name,
+            )
         yield _problem(MEMBER_NOT_LOST, text, can_accept=True)
 
 

@@ -42,7 +42,7 @@ _REMOVAL_PHASES = (
     {StepKind.REMOVE_VOLUME},
     {StepKind.FORGET_CLUSTER},
 )
-_SKIPPED = say("a rollback had to skip it")
+_SKIPPED = say("an unfinished change left it with other settings")
 
 
 def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

@@ -8,7 +8,7 @@ from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.discovery import dns_refresh_steps, dns_repair_steps
 from clusters.core.plan.join import image_steps
 from clusters.core.plan.lifecycle import get_start_step_kinds, is_member_running
-from clusters.core.plan.order import in_phases, in_sequence
+from clusters.core.plan.order import in_phases
 from clusters.core.plan.restore import network_phases, restart_policy_steps
 from clusters.core.plan.snapshots import last_writes_steps
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
@@ -16,19 +16,22 @@ from clusters.core.text import say
 
 
 def plan_cluster_stop(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
-    """Stop the targeted members in order, between two attempts at a snapshot.
+    """Stop the targeted members, between two attempts at a snapshot.
 
     Clients can write until the quorum ends, so only the volumes have the final data.
+    Each member waits for its open requests, so the followers stop together. The leader
+    is last: beside them, it would wait in vain to transfer its leadership.
     """
     stops = [
         member_step(member, StepKind.STOP_MEMBER, say("its data is kept"))
         for member in spec.about
     ]
+    phases = (stops[:-1], stops[-1:])
     if not spec.copies_first:
-        return in_sequence(stops)
+        return in_phases(phases)
     cause = say("backing up the cluster's data")
     first = Step(kind=StepKind.SAVE_BEFORE_STOP, target=spec.name, cause=cause)
-    return in_sequence((first, *stops, *last_writes_steps(spec)))
+    return in_phases(([first], *phases, last_writes_steps(spec)))
 
 
 def plan_cluster_start(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

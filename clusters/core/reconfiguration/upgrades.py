@@ -4,7 +4,7 @@ Sources: etcd's upgrade and downgrade guides, https://etcd.io/docs/v3.7/upgrades
 https://etcd.io/docs/v3.7/downgrades/. Each hop was tested with real members.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from clusters.core.discovery.compatibility import (
@@ -17,9 +17,10 @@ from clusters.core.etcd.images import image_problems, image_version, split_refer
 from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import MINOR_RELEASES, Version
 from clusters.core.provisioning.validation import version_problems
+from clusters.core.provisioning.versions import resolve_version
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, Role
-from clusters.core.text import Text, say
+from clusters.core.text import Text, say, say_count, sentences
 
 MinorVersion = tuple[int, int]
 _Validator = Callable[[ClusterSpec, Version, Version], Iterator[Problem]]
@@ -276,18 +277,48 @@ def _common_problems(
 def host_release_problems(
     candidates: Iterable[HostCandidate], goal: str
 ) -> Iterator[Problem]:
-    """Yield a problem for each host that lacks the release and cannot get it."""
+    """Yield a problem for the hosts that lack the release and cannot get it."""
+    lacking: dict[tuple[str, ...], list[str]] = {}
     for candidate in candidates:
         facts = candidate.facts
-        if facts is None or goal in facts.versions or facts.pullable:
-            continue
-        text = say(
+        if not (facts is None or goal in facts.versions or facts.pullable):
+            lacking.setdefault(tuple(facts.versions), []).append(candidate.name)
+    advice = say(
+        "Choose an available version. Or put this one on the panel's machine, add its "
+        "folder to ETCDPANEL_ETCD_DIRS, and restart the panel."
+    )
+    for versions, hosts in lacking.items():
+        text = say_count(
+            len(hosts),
             "{host} does not have etcd {version}. Available: {names}.",
-            host=candidate.name,
+            "{host} do not have etcd {version}. Available: {names}.",
+            host=", ".join(hosts),
             version=goal,
-            names=", ".join(facts.versions),
+            names=", ".join(versions),
         )
-        yield _problem("version_missing", text)
+        yield _problem("version_missing", sentences(text, advice))
+
+
+def choose_available_target(
+    current: str, default: str, hosts: Sequence[HostCandidate]
+) -> str:
+    """Return `default`, or else the nearest release that the hosts have or can get."""
+    now, wanted = Version.parse(current), Version.parse(default)
+    if now is None or wanted is None or now == wanted:
+        return default
+    if not any(host_release_problems(hosts, default)):
+        return default
+    is_upgrade = wanted > now
+    for minor in (now.minor, now.minor + 1) if is_upgrade else (wanted.minor,):
+        goal = resolve_version(_format_minor((now.major, minor)), hosts)
+        found = Version.parse(goal)
+        if found is None or any(host_release_problems(hosts, goal)):
+            continue
+        if not is_upgrade or (
+            found > now and not any(upgrade_path_problems(now, found))
+        ):
+            return goal
+    return default
 
 
 def without_missing_patch(

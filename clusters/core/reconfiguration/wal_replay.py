@@ -18,12 +18,12 @@ from dataclasses import replace
 from clusters.core.errors import Problem
 from clusters.core.etcd.releases import Version
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import Text, say
+from clusters.core.text import Text, say, say_count
 
 MARKED_REMOVED = "members_marked_removed"
 V2_REQUESTS_LEFT = "v2_requests_left"
 # A member is replaced while the others keep the quorum.
-_SIZE_FOR_REPLACEMENT = 3
+SIZE_FOR_REPLACEMENT = 3
 
 
 def is_line(version: str, line: str) -> bool:
@@ -48,7 +48,10 @@ def with_raft_snapshots(spec: ClusterSpec) -> ClusterSpec:
 
 
 def describe_marked(names: Sequence[str]) -> Text:
-    return say(
+    return say_count(
+        len(names),
+        "The stored member list marks {names} as removed, which an upgrade from etcd "
+        "3.4 can cause. etcd 3.5 ignores that, but 3.6 would expel the member.",
         "The stored member list marks {names} as removed, which an upgrade from etcd "
         "3.4 can cause. etcd 3.5 ignores that, but 3.6 would expel them.",
         names=", ".join(names),
@@ -57,14 +60,17 @@ def describe_marked(names: Sequence[str]) -> Text:
 
 def advise_replacement(cluster: str, size: int, names: Sequence[str]) -> Text:
     """Return the cure: a new member has a new ID, which no mark names."""
-    advice = say(
+    advice = say_count(
+        len(names),
+        "Replace {member} (etcdpanel member replace {name} {member} --accept "
+        "member_not_lost), and then upgrade. No data is lost.",
         "Replace each of them, one at a time, and then upgrade. No data is lost. Begin "
         "with {member} (etcdpanel member replace {name} {member} --accept "
         "member_not_lost).",
         name=cluster,
         member=names[0],
     )
-    if size >= _SIZE_FOR_REPLACEMENT:
+    if size >= SIZE_FOR_REPLACEMENT:
         return advice
     return say(
         "First grow the cluster to 3 members (etcdpanel cluster resize {name} 3). "

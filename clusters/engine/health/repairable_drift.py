@@ -36,4 +36,7 @@ def describe_repairable_drift(
     )
     if checks.filter(facts__serves=False).exists():
         return NOTHING
-    return say("A rollback had to skip {names}.", names=", ".join(outdated))
+    return say(
+        "An unfinished change left {names} with other settings.",
+        names=", ".join(outdated),
+    )

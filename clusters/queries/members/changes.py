@@ -23,6 +23,7 @@ from clusters.core.members.fault_tolerance import (
     FaultTolerance,
     compute_fault_tolerance,
     estimate_seconds,
+    estimate_stop_seconds,
 )
 from clusters.core.members.validation import (
     BREAKS_QUORUM,
@@ -237,6 +238,7 @@ def member_change(
         "members": sorted(named),  # an election changes only their order
         "joining": [(member.name, member.host) for member in joining],
     }
+    is_stop = change_request.kind == OperationKind.STOP_CLUSTER
     change = MemberChange(
         cluster=name,
         kind=str(change_request.kind),
@@ -247,7 +249,9 @@ def member_change(
         leaving=(*named, *request["strangers"]) if is_membership else (),
         hosts=tuple(dict.fromkeys(member.host for member in joining)),
         ledger=tolerance,
-        seconds=estimate_seconds(steps, db_size),
+        seconds=(estimate_stop_seconds if is_stop else estimate_seconds)(
+            steps, db_size
+        ),
         problems=problems,
         steps=tuple(map(planned_step, steps)),
         text=format_plan(steps),
@@ -368,7 +372,9 @@ def _external_change(cluster: Cluster, change_request: ChangeRequest) -> MemberC
 
 def _release_fields(context: ChangeContext) -> dict[str, Any]:
     now, goal = context.spec.version, target_version(context)
-    found = {"way": release_path(now, goal), "marks": release_advisories(now)}
+    names = () if context.spec.capabilities.images else context.spec.hosts
+    way = release_path(now, goal, [context.candidates[name] for name in names])
+    found = {"way": way, "marks": release_advisories(now)}
     return {"runs": now, "version": goal, **found}
 
 

@@ -48,6 +48,7 @@ from clusters.queries.hosts.cluster_hosts import ClusterHosts
 from clusters.queries.members.client_notes import impact_fields, load_client_facts
 from clusters.queries.members.confirmation import SettingChange, plan_fingerprint
 from clusters.queries.members.lookup import resolve_member_name
+from clusters.queries.members.wal_replay import find_members_to_replace
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
 from clusters.queries.provisioning.supplied_ca import added_name_problems
 from clusters.queries.texts import translate
@@ -168,6 +169,7 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
         serving,
         is_lost=has_lost or is_unfinished or cause == ADDRESS_CHANGED,
         is_host_usable=candidates[old.host].is_usable,
+        is_marked=member in (find_members_to_replace(row.cluster) or ()),
     )
     host_problems += tuple(added_name_problems(spec, with_member(spec, new), "host"))
     if new.host in hosts.undecided:

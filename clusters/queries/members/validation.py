@@ -29,6 +29,7 @@ from clusters.core.provisioning.versions import resolve_version
 from clusters.core.reconfiguration.options import option_change_problems
 from clusters.core.reconfiguration.upgrades import (
     authentication_problems,
+    choose_available_target,
     default_downgrade_target,
     default_upgrade_target,
     downgrade_problems,
@@ -66,18 +67,21 @@ def adoptable_members(context: ChangeContext) -> tuple[MemberSpec, ...]:
 
 def target_version(context: ChangeContext) -> str:
     """Return the requested release, or the next one on the path."""
+    spec = context.spec
+    hosts = [context.candidates[host] for host in spec.hosts]
     if requested := context.change_request.version:
-        hosts = [context.candidates[host] for host in context.spec.hosts]
         requested = resolve_version(
             requested,
             hosts,
             image=context.change_request.image,
-            running=context.spec.version,
+            running=spec.version,
         )
         return str(Version.parse(requested) or requested)
     is_upgrade = context.change_request.kind == OperationKind.UPGRADE
     goal = default_upgrade_target if is_upgrade else default_downgrade_target
-    return goal(context.spec.version)
+    if spec.capabilities.images:
+        return goal(spec.version)
+    return choose_available_target(spec.version, goal(spec.version), hosts)
 
 
 def _validate_add(context: ChangeContext) -> Iterator[Problem]:

@@ -5,11 +5,13 @@ from typing import Any
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.reconfiguration.wal_replay import (
+    MARKED_REMOVED,
     V2_REQUESTS_LEFT,
     is_line,
     is_step_to,
 )
 from clusters.core.spec import ClusterSpec
+from clusters.core.text import Text
 from clusters.models import Cluster, Observation, Operation, Snapshot
 from clusters.models.operation import OperationKind, OperationState
 
@@ -64,8 +66,7 @@ def find_marked_members(cluster: Cluster) -> tuple[str, ...]:
 
     The marks of a member that has left since are gone with its database.
     """
-    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    manifest = snapshots.values_list("manifest", flat=True).first() or {}
+    manifest = _read_newest_manifest(cluster)
     if not manifest.get("marked_removed"):
         return ()
     spec = cluster.to_spec()
@@ -73,3 +74,30 @@ def find_marked_members(cluster: Cluster) -> tuple[str, ...]:
     if manifest["member_id"] not in names:
         return ()
     return tuple(names[one] for one in names if one in manifest["marked_removed"])
+
+
+def find_members_to_replace(cluster: Cluster) -> tuple[str, ...] | None:
+    """Return the marked members that are not replaced yet; None if none was marked.
+
+    An upgrade that was rejected has read the marks of all members.
+    """
+    if not is_line(cluster.version, "3.5"):
+        return None
+    marked = find_marked_members(cluster)
+    upgrades = cluster.operations.filter(kind=OperationKind.UPGRADE)
+    last = upgrades.defer("plan").order_by("created_at").last()
+    if last is None or last.code != MARKED_REMOVED:
+        return marked if _read_newest_manifest(cluster).get("marked_removed") else None
+    named = str(Text.from_json(last.explanation).params.get("names", "")).split(", ")
+    replaced = cluster.operations.filter(
+        kind=OperationKind.REPLACE,
+        state=OperationState.SUCCEEDED,
+        created_at__gt=last.created_at,
+    ).values_list("request__member", flat=True)
+    left = {*marked, *named}.difference(replaced)
+    return tuple(m.name for m in cluster.to_spec().peers if m.name in left)
+
+
+def _read_newest_manifest(cluster: Cluster) -> dict[str, Any]:
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    return snapshots.values_list("manifest", flat=True).first() or {}

@@ -13,6 +13,7 @@ from clusters.core.metrics.schedule import Schedule
 from clusters.core.metrics.series import Series
 from clusters.core.metrics.totals import cluster_value, cluster_values
 from clusters.models import Cluster, MetricScrape
+from clusters.models.stopped import is_stopped
 from clusters.queries.cluster_rows import find_cluster, fresh_facts
 from clusters.queries.metrics.history import metric_history
 from clusters.queries.metrics.recent import recent_metrics
@@ -50,14 +51,15 @@ class ClusterLoad:
 
 def cluster_load(name: str) -> ClusterLoad:
     cluster, now = find_cluster(name), timezone.now()
-    scrape = recent_metrics([cluster.pk]).get(cluster.pk)
+    is_running = not is_stopped(cluster)  # the last scrape misses the last writes
+    scrape = recent_metrics([cluster.pk]).get(cluster.pk) if is_running else None
     members, problems = (scrape.members, scrape.problems) if scrape else ({}, {})
     answering = [one for name, one in members.items() if name not in problems]
     latest = {
         series: cluster_value(series, (getattr(m, field) for m in answering))
         for series, field in _LATEST.items()
     }
-    latest.update(_recounted(cluster, answering))
+    latest.update(_recounted(cluster, answering) if is_running else ())
     # As in the cluster list. Health checks have it sooner, and without /metrics.
     latest[Series.WRITES] = write_rate(read_trend(fresh_facts(cluster)))
     found = metric_history(cluster, now - timedelta(hours=1), now, _CHARTED)

@@ -14,6 +14,10 @@ from clusters.core.backups.revisions import CANNOT_RAISE
 from clusters.core.health.diagnosis.causes import Remedy
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.provisioning.fields import CLUSTER_FIELDS, FieldKind
+from clusters.core.reconfiguration.wal_replay import (
+    MARKED_REMOVED,
+    SIZE_FOR_REPLACEMENT,
+)
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import BootstrapMode
 from clusters.forms import option_texts
@@ -21,6 +25,7 @@ from clusters.models import Cluster, HandedOverCluster, Operation, Snapshot, Sto
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress, cluster_page, store_list
 from clusters.queries.backups.rewind import find_rewound_snapshot
+from clusters.queries.members.wal_replay import find_members_to_replace
 from clusters.web.backups.restore_links import keep_revision_url
 from clusters.web.labels import LazyText
 from clusters.web.option_forms import format_field_value
@@ -30,6 +35,11 @@ from clusters.web.provisioning.store_links import find_cluster_form_url, store_f
 # These are sent once for each value.
 _MULTI_VALUE_FIELDS = ("hosts", "accept")
 _CREATED = (OperationKind.CREATE, OperationState.SUCCEEDED)
+# The operations that lead from members marked as removed to an upgrade.
+_CURES = {
+    (OperationKind.REPLACE, OperationState.SUCCEEDED),
+    (OperationKind.RESIZE, OperationState.SUCCEEDED),
+}
 
 
 def form_data_from_operation(operation_id: str) -> QueryDict:
@@ -112,7 +122,11 @@ def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
         address = keep_revision_url(operation)
         return (Link(words=label, address=address),) if address else ()
     if operation.kind != OperationKind.CREATE or not operation.can_retry:
-        return (*_hand_over_links(operation), *_final_snapshot_links(operation))
+        return (
+            *_hand_over_links(operation),
+            *_final_snapshot_links(operation),
+            *_marked_member_links(operation),
+        )
     return (*_store_links(operation), *_edit_links(operation))
 
 
@@ -151,6 +165,23 @@ def _final_snapshot_links(operation: OperationProgress) -> Iterator[Link]:
     yield Link(words=_("Restore the final snapshot…"), address=address)
     address = reverse("snapshots", query={"cluster": operation.cluster})
     yield Link(words=_("Show snapshots"), address=address)
+
+
+def _marked_member_links(operation: OperationProgress) -> Iterator[Link]:
+    """Yield the next step toward an upgrade that marked members stand in the way of."""
+    is_cure = (operation.kind, operation.state) in _CURES
+    if not is_cure and operation.code != MARKED_REMOVED:
+        return
+    cluster = Cluster.objects.filter(operations=UUID(operation.id)).first()
+    if cluster is None or (names := find_members_to_replace(cluster)) is None:
+        return
+    if not names:
+        address = reverse("cluster_upgrade", args=[cluster.name])
+        yield Link(words=_("Continue with the upgrade…"), address=address)
+    elif cluster.to_spec().size >= SIZE_FOR_REPLACEMENT:
+        address = reverse("member_replace", args=[cluster.name, names[0]])
+        words = _("Replace %(name)s before the upgrade…") % {"name": names[0]}
+        yield Link(words=words, address=address)
 
 
 def _rewind_links(operation: OperationProgress) -> Iterator[Link]:

@@ -214,3 +214,10 @@ def test_operation_left_paused(alerts):
     assert alerts.after(100) == [("firing", "operation_paused", "a")]
     Operation.objects.update(paused_at=None)
     assert alerts.lasting(60) == [("resolved", "operation_paused", "a")]
+
+
+def test_a_rejected_operation_is_not_said_to_have_failed(alerts):
+    failed = fail("upgrade")
+    type(failed).objects.filter(pk=failed.pk).update(state="rejected")
+    assert alerts.after() == [("firing", "operation_failed", "a")]
+    assert "was rejected at" in str(alerts.events[0].cause)

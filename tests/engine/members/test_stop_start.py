@@ -22,6 +22,7 @@ from clusters.models import (
     Cluster,
     Member,
     MemberCertificate,
+    MetricScrape,
     Operation,
     Snapshot,
 )
@@ -30,6 +31,7 @@ from clusters.queries.prometheus.targets import TargetFilter, member_targets
 from clusters.queries.provisioning.hand_over import preview_hand_over
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR
+from tests.web.conftest import Visitor
 
 CONSENT = {"accept": ["breaks_quorum"], "confirm": "a"}
 MEMBERS = ("etcd1", "etcd2", "etcd3")
@@ -336,3 +338,35 @@ def test_a_repair_does_not_start_a_member_beside_its_export(cluster, world, fini
 
     assert (refused.state, refused.code) == ("rejected", "runs_outside_panel")
     assert "a-etcd1" not in world.things()["instances"]
+
+
+def test_followers_stop_together_and_the_estimate_allows_for_clients(
+    cluster, change, django_user_model
+):
+    change("lead", "etcd2")
+    admin = Visitor(django_user_model.objects.create_superuser("sam"))
+    page = admin.get("/clusters/a/stop/")
+    assert "up to about 18 seconds" in page.text
+    assert "Most voters" not in page.text
+
+    change("stop_cluster", **CONSENT)
+
+    steps = Operation.objects.get(kind="stop_cluster").steps.filter(kind="stop_member")
+    needs = dict(steps.values_list("target", "needs"))
+    assert needs["etcd1"] == needs["etcd3"]
+    assert len(needs["etcd2"]) == 2
+
+
+def test_a_stopped_cluster_shows_no_old_count_and_offers_the_start(
+    stopped, django_user_model
+):
+    MetricScrape.objects.get_or_create(pk=Cluster.objects.get().pk)
+    MetricScrape.store_counts(Cluster.objects.get(), 1, keys=1022, leases=0)
+    observe()
+    admin = Visitor(django_user_model.objects.create_superuser("sam"))
+
+    assert "1,022" not in admin.get("/clusters/a/").text
+    for path in ("upgrade", "resize", "restart", "members/etcd1/replace"):
+        page = admin.get(f"/clusters/a/{path}/")
+        assert "etcdpanel cluster start" not in page.text
+        assert page.root.id("confirmation").one("a", href="/clusters/a/start/")

@@ -1,16 +1,25 @@
 """Rolling upgrades and downgrades of etcd."""
 
+from contextlib import suppress
+
 import pytest
 
 from clusters import actions, queries
+from clusters.core.observed import HostFacts
+from clusters.core.plan import StepKind
+from clusters.core.reconfiguration import upgrades
+from clusters.core.request import HostCandidate
+from clusters.engine import failpoints, sweep, wiring
 from clusters.engine.health import full_check
-from clusters.engine.operations import transitions
+from clusters.engine.operations import executor, transitions
 from clusters.engine.steps import snapshots, versions, wal_replay
 from clusters.etcd.fake_connection import FakeSnapshots
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
+from clusters.queries.members.upgrades import release_path
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR
+from tests.web.conftest import Visitor
 from tests.written_directories import write_database
 
 OLD, NEW, NEWEST = "3.5.36", "3.6.17", "3.7.4"
@@ -270,3 +279,79 @@ def test_upgrade_without_credentials_is_refused_before_any_restart(
     done = change("upgrade", version=NEW, no_snapshot=True)
     assert (done.state, done.code) == ("rejected", "login_needed")
     assert created(world, before) == []
+
+
+@pytest.mark.parametrize("how", ["error", "cancel"])
+def test_no_member_keeps_the_options_of_its_first_restart(
+    begin, finish, world, monkeypatch, how
+):
+    cluster = begin("3.4.45")
+    request = ChangeRequest(kind="upgrade", version=OLD)
+    operation = actions.change_members(ACTOR, "a", request)
+    wait = executor.HANDLERS[StepKind.AWAIT_MEMBER]
+    observe = wait.observe
+
+    def interrupt(job):
+        monkeypatch.setattr(wait, "observe", observe)
+        if how == "error":
+            raise failpoints.InjectedError
+        actions.cancel_operation(ACTOR, operation.pk)
+        return observe(job)
+
+    monkeypatch.setattr(wait, "observe", interrupt)
+    with suppress(failpoints.InjectedError):
+        finish(operation)
+    full_check.observe_cluster(cluster)
+    if how == "error":
+        assert "an unfinished change left it" in str(queries.cluster_page("a").drift)
+        sweep.check_clusters()
+        assert finish(Operation.objects.get(kind="repair")).state == "succeeded"
+    assert_healthy(3)
+    assert queries.cluster_page("a").drift == ()
+    driver = wiring.build_backends(cluster.to_spec()).drivers["world"]
+    for name in ("a-etcd1", "a-etcd2", "a-etcd3"):
+        config = driver.instance_config(driver.find_instance(name).id)
+        assert "snapshot-count" not in str(config)
+
+
+def test_the_pages_lead_from_marked_members_to_the_upgrade(
+    begin, change, finish, monkeypatch, django_user_model
+):
+    begin("3.4.45")
+    change("upgrade", version=OLD)
+    Operation.objects.filter(kind="upgrade").delete()  # an unknown history
+    marks = [member.id for member in queries.cluster_page("a").members[:2]]
+    monkeypatch.setattr(wal_replay, "read_marked_removed", lambda _file: marks)
+    admin = Visitor(django_user_model.objects.create_superuser("sam"))
+    done = change("upgrade", version=NEW)
+    for name in ("etcd1", "etcd2"):
+        result = admin.get(f"/operations/{done.id}/")
+        assert f"Replace {name} before the upgrade" in result.text
+        page = admin.get(f"/clusters/a/members/{name}/replace/")
+        assert f"{name} must be replaced before an upgrade" in page.text
+        done = finish(
+            actions.replace_member(ACTOR, "a", name, accept=["member_not_lost"])
+        )
+    result = admin.get(f"/operations/{done.id}/")
+    assert result.root.all("a", href="/clusters/a/upgrade/")
+
+
+@pytest.mark.parametrize(
+    ("current", "kind", "versions", "goal"),
+    [
+        ("3.4.23", "upgrade", ("3.5.36", "3.4.23"), "3.5.36"),
+        ("3.4.23", "upgrade", ("3.5.36", "3.4.30", "3.4.23"), "3.4.30"),
+        ("3.5.30", "upgrade", ("3.6.17", "3.5.30"), "3.5.36"),
+        ("3.6.17", "downgrade", ("3.6.17", "3.5.33"), "3.5.33"),
+    ],
+)
+def test_the_default_is_a_release_that_the_hosts_have(current, kind, versions, goal):
+    facts = HostFacts(usable=True, versions=versions)
+    hosts = [HostCandidate(name=n, kind="ssh", facts=facts) for n in ("vm1", "vm2")]
+    default = getattr(upgrades, f"default_{kind}_target")(current)
+
+    assert upgrades.choose_available_target(current, default, hosts) == goal
+    assert release_path(current, goal, hosts)[0].version == goal
+    (problem,) = upgrades.host_release_problems(hosts, "3.7.4")
+    assert "vm1, vm2 do not have etcd 3.7.4" in str(problem.text)
+    assert "ETCDPANEL_ETCD_DIRS" in str(problem.text)

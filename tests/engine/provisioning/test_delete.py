@@ -372,7 +372,8 @@ def test_the_admin_site_offers_the_snapshot_and_asks_for_consent(
     page = admin.post(path, answers) if is_bulk else admin.get(path)
 
     assert page.root.one("input", name=f"snapshot_{cluster.pk}").has("checked")
-    assert "network of a: app." in page.text
+    assert "network of a: app. If you accept this, the delete" in page.text
+    assert "containers_attached:" not in page.text
     typed = {"confirm": "a", "generation": cluster.generation, "snapshot": "on"}
     answers |= {f"{name}_{cluster.pk}": value for name, value in typed.items()}
     admin.post(path, answers, confirmed="yes")

@@ -57,7 +57,7 @@ def test_the_page_protects_and_marks_the_cluster(admin):
         admin.post("/clusters/a/delete/", confirm="a", skip_unreachable="on"),
     ):
         assert "a is protected" in page.text
-        assert page.root.all("a", href="/clusters/a/settings/")
+        assert page.root.all("a", href="/clusters/a/settings/#protection")
     admin.post("/clusters/a/protection/", protected="off")
     assert not is_protected()
     assert not Operation.objects.filter(kind="delete").exists()
@@ -74,6 +74,10 @@ def test_the_admin_site_protects_and_refuses(admin, cluster):
 
     admin.post(ADMIN, action="protect", **selected)
 
+    page = admin.get(f"{ADMIN}{cluster.pk}/delete/")
+    assert "Resources to remove" not in page.text
+    assert not page.root.all("input", name=f"confirm_{cluster.pk}")
+    assert not page.root.all("input", value="Delete")
     assert "a is protected" in admin.post(f"{ADMIN}{cluster.pk}/delete/", **typed).text
     admin.post(ADMIN, action="delete_clusters", confirmed="yes", **selected, **typed)
     assert not Operation.objects.filter(kind="delete").exists()

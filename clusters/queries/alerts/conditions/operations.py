@@ -136,12 +136,18 @@ def _report_failure(
     why = Text.from_json(failed.explanation)
     if failed.code == "source_changing":  # it names keys, which no cause may
         why = say("The source was still being changed.")
+    title = failed.rules.title(failed.cluster_name)
+    when = f"{failed.finished_at:%Y-%m-%d %H:%M}"
     cause = say(
-        "“{title}” failed at {when} UTC. {why}",
-        title=failed.rules.title(failed.cluster_name),
-        when=f"{failed.finished_at:%Y-%m-%d %H:%M}",
-        why=why,
+        "“{title}” failed at {when} UTC. {why}", title=title, when=when, why=why
     )
+    if failed.state == OperationState.REJECTED:
+        cause = say(
+            "“{title}” was rejected at {when} UTC, and changed nothing. {why}",
+            title=title,
+            when=when,
+            why=why,
+        )
     advice = join_sentences(
         Text.from_json(failed.advice),
         say("To end this alert, retry the operation or dismiss it."),
