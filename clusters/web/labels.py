@@ -263,6 +263,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "lowers_tolerance": _("the cluster survives fewer failures"),
     "store_stays": _("the discovery store stays on the host"),
     "clock_differs": _("the clocks of the host and the panel differ"),
+    "members_not_stopped": _("these members may keep running"),
     "member_not_lost": _("the member is replaced although its data may be intact"),
     "no_quorum": _("writes may pause"),
     "breaks_quorum": _("the cluster loses its quorum and refuses writes"),

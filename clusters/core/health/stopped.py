@@ -33,6 +33,14 @@ def stopped_error(name: str, code: str) -> Unavailable:
     return Unavailable(IS_STOPPED, code=code, advice=start_advice(name))
 
 
+def describe_unreached(names: Sequence[str]) -> Text:
+    return say(
+        "The panel cannot stop {names}: the host is unreachable. If a member runs when "
+        "its host is back, stop the cluster again.",
+        names=", ".join(names),
+    )
+
+
 def summarize_stopped(who: str, when: str, *, is_intact: bool = True) -> HealthSummary:
     why = say(
         "Stopped at {when} UTC by {who}. Its data is kept, and it stays stopped until "
@@ -41,7 +49,7 @@ def summarize_stopped(who: str, when: str, *, is_intact: bool = True) -> HealthS
         when=when,
     )
     if not is_intact:
-        why = say("Stopped by {who} ({when} UTC).", who=who, when=when)
+        why = say("Stopped at {when} UTC by {who}.", who=who, when=when)
     return HealthSummary(state=ClusterState.STOPPED, what=IS_STOPPED, why=why)
 
 

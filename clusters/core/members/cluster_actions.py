@@ -526,7 +526,10 @@ CLUSTER_ACTIONS = (
             "It takes a snapshot first if it can. A stopped cluster is not repaired "
             "or reported as an outage."
         ),
-        examples=("shop --wait", "shop --accept breaks_quorum --confirm shop --wait"),
+        examples=(
+            "shop --accept breaks_quorum --confirm shop --wait",
+            "shop --dry-run",
+        ),
         arguments=(_SNAPSHOT,),
         page=PageText(
             title=say("Stop {name}?"),

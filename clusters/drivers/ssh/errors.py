@@ -37,9 +37,9 @@ def unreachable_error(server: Server, reason: str) -> Unavailable:
     return _connect_error(
         server,
         say(
-            "{host} cannot be reached over SSH: {words}",
+            "{host} cannot be reached over SSH: {words}.",
             host=server.label,
-            words=quote(reason, 200),
+            words=quote(reason.rstrip("."), 200),
         ),
         code="host_unreachable",
         advice=_CHECK_MACHINE,

@@ -1,7 +1,7 @@
 """The result of stopping or starting a whole cluster."""
 
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.health.stopped import IS_STOPPED
+from clusters.core.health.stopped import IS_STOPPED, describe_unreached
 from clusters.core.plan import StepKind
 from clusters.core.text import NOTHING, Text, say
 from clusters.engine.operations.definition import get_planned_spec
@@ -12,7 +12,10 @@ from clusters.models.operation import OperationKind
 def describe_stop_or_start(row: Operation) -> Text:
     """Return the result if such an operation has succeeded, and else nothing."""
     if row.kind == OperationKind.STOP_CLUSTER:
-        return join_sentences(IS_STOPPED, _describe_backup(row))
+        steps = row.steps.filter(kind=StepKind.STOP_MEMBER, result__has_key="unreached")
+        names = list(steps.values_list("target", flat=True))
+        unreached = describe_unreached(names) if names else NOTHING
+        return join_sentences(IS_STOPPED, unreached, _describe_backup(row))
     if row.kind != OperationKind.START_CLUSTER:
         return NOTHING
     spec = get_planned_spec(row)

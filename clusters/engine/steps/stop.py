@@ -13,6 +13,8 @@ from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.members import missing_instance_failure
+from clusters.models import Operation
+from clusters.models.operation import OperationKind
 
 POLL_SECONDS = 0.2
 
@@ -23,12 +25,16 @@ class StopState:
 
     instance: ObservedInstance | None
     awaited: tuple[str, ...]
+    is_unreached: bool = False
 
 
 class StopMember(StepHandler):
     """Stop a member gracefully, so that only the panel starts it again."""
 
     def observe(self, job: Job) -> StopState:
+        may_skip = job.spec.is_stopped and job.member.name in job.spec.absent
+        if may_skip and _stops_cluster(job) and not job.driver.facts().usable:
+            return StopState(instance=None, awaited=(), is_unreached=True)
         instance = job.driver.find_instance(job.instance)
         runs = instance is not None and instance.state == RunState.RUNNING
         awaited = tuple(_find_awaited_members(job)) if runs else ()
@@ -42,6 +48,9 @@ class StopMember(StepHandler):
         return self.verify(job, observed)
 
     def verify(self, job: Job, observed: StopState) -> Outcome | None:
+        if observed.is_unreached:
+            message = say("not stopped: its host is unreachable")
+            return Done(message=message, result={"unreached": True})
         stopped = Done(message=say("{name} is stopped", name=job.member.name))
         if observed.instance is None and job.member.is_stopped:
             return stopped
@@ -64,6 +73,11 @@ class StopMember(StepHandler):
         is_ignored = job.member.is_stopped and instance.state == RunState.EXITED
         if is_ignored and job.spec.capabilities.containers:
             restarts_of(job.driver).set_restart_policy(instance.id, restarts=False)
+
+
+def _stops_cluster(job: Job) -> bool:
+    stops = Operation.objects.filter(kind=OperationKind.STOP_CLUSTER)
+    return stops.filter(pk=job.operation).exists()
 
 
 def _wait_for_others(observed: StopState) -> NotYet | None:

@@ -38,7 +38,7 @@ class Command(DisconnectCommand):
         parser.add_argument(
             "--snapshot",
             action="store_true",
-            help=_("take a final snapshot, which has the last writes too"),
+            help=_("take a final snapshot; by default, none is taken"),
         )
         parser.add_argument(
             "--skip-unreachable",
@@ -54,9 +54,10 @@ class Command(DisconnectCommand):
         if removal.is_taken_over or cluster_connection(args.name):
             return self.disconnect(args)
         question = _("Type %s to delete all this: ")
-        confirm = read_confirmation(
-            self, args, removal.name, question, _removal_lines(removal)
-        )
+        lines = list(_removal_lines(removal))
+        if removal.suggests_snapshot and not args.snapshot:
+            lines.append(_("No final snapshot is taken, unless you add --snapshot."))
+        confirm = read_confirmation(self, args, removal.name, question, lines)
 
         def delete(accept: tuple[str, ...]) -> Operation:
             return actions.delete_cluster(

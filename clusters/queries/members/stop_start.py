@@ -31,7 +31,14 @@ def validate_cluster_stop(context: ChangeContext) -> Iterator[Problem]:
         text = say("{name} is already stopped.", name=spec.name)
         yield field_problem("members", stopped.CODE, text)
         return
-    yield from member_host_problems(spec.members, context.candidates)
+    unreached = _find_unreached(context)
+    voters = {member.name for member in spec.voters if member.counts}
+    if len(voters.intersection(unreached)) >= quorum(len(voters)):
+        yield from member_host_problems(spec.members, context.candidates)
+    elif unreached:
+        yield advisory_problem(
+            "accept", "members_not_stopped", stopped.describe_unreached(unreached)
+        )
     if not is_quorum_lost(spec, observed):
         text = say(
             "Clients cannot read or write until you start {name} again.", name=spec.name
@@ -44,7 +51,17 @@ def build_stop_request(context: ChangeContext) -> ChangePlan:
     existing = {member.name for member in _existing(context)}
     order = get_rollout_order(context.spec, context.observed)
     members = [name for name in order if name in existing]
-    return (), {"members": members, **context.safety_snapshot}
+    absent = _find_unreached(context)
+    request = {"members": members, **context.safety_snapshot}
+    return (), request | ({"absent": absent} if absent else {})
+
+
+def _find_unreached(context: ChangeContext) -> list[str]:
+    return [
+        member.name
+        for member in _existing(context)
+        if any(member_host_problems([member], context.candidates))
+    ]
 
 
 def validate_cluster_start(context: ChangeContext) -> Iterator[Problem]:

@@ -20,6 +20,7 @@ from clusters.management.list_tables import has_problem
 from clusters.models import (
     CertificateAuthority,
     Cluster,
+    Host,
     Member,
     MemberCertificate,
     MetricScrape,
@@ -31,6 +32,7 @@ from clusters.queries.prometheus.targets import TargetFilter, member_targets
 from clusters.queries.provisioning.hand_over import preview_hand_over
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR
+from tests.engine.machines import power_off
 from tests.web.conftest import Visitor
 
 CONSENT = {"accept": ["breaks_quorum"], "confirm": "a"}
@@ -370,3 +372,20 @@ def test_a_stopped_cluster_shows_no_old_count_and_offers_the_start(
         page = admin.get(f"/clusters/a/{path}/")
         assert "etcdpanel cluster start" not in page.text
         assert page.root.id("confirmation").one("a", href="/clusters/a/start/")
+
+
+def test_a_stop_goes_on_without_an_unreachable_minority(
+    form_on_machines, world, change
+):
+    form_on_machines(3, 3)
+    power_off(world, "m3")
+    observe()
+    full_check.observe_host(Host.objects.get(name="m3"))
+
+    done = change("stop_cluster", **CONSENT)
+
+    assert done.state == "succeeded", done
+    assert "The panel cannot stop etcd3" in done.explanation
+    assert "A snapshot has all its data" in done.explanation
+    assert observe().verdict.state == "stopped"
+    assert "without etcd3" in change("start_cluster").explanation
