@@ -6,6 +6,7 @@ from uuid import UUID
 from django.db.models.functions import Now
 
 from clusters.core.health.status import ClusterState
+from clusters.core.health.stopped import RUNS_OUTSIDE
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.spec import ClusterSpec
 from clusters.models.certificate import CertificateAuthority
@@ -17,6 +18,12 @@ def is_stopped(cluster: Cluster) -> bool:
     """Return whether the last health check found the cluster stopped on request."""
     observation = getattr(cluster, "observation", None)
     return observation is not None and observation.status == ClusterState.STOPPED
+
+
+def runs_outside_panel(spec: ClusterSpec) -> bool:
+    """Return whether the last health check found a stopped cluster's export running."""
+    rows = Cluster.objects.filter(name=spec.name, observation__facts__code=RUNS_OUTSIDE)
+    return spec.is_stopped and rows.exists()
 
 
 def has_expired_ca(spec: ClusterSpec) -> bool:

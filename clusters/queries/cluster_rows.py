@@ -98,7 +98,7 @@ class ClusterRow:
     @property
     def export_format(self) -> str:
         """Return the format to offer first; units keep their data only as units."""
-        return "systemd" if self.host_kind == HostKind.SYSTEMD else "compose"
+        return "systemd" if HostKind(self.host_kind).capabilities.units else "compose"
 
     @property
     def shortage(self) -> FindingView | None:

@@ -17,8 +17,7 @@ from clusters.core.members.validation import (
 )
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
-from clusters.models import Observation
-from clusters.models.stopped import has_expired_ca
+from clusters.models.stopped import has_expired_ca, runs_outside_panel
 from clusters.queries.members.change_requests import ChangeContext
 
 ChangePlan = tuple[tuple[MemberSpec, ...], Mapping[str, Any]]
@@ -101,10 +100,7 @@ def build_start_request(context: ChangeContext) -> ChangePlan:
 
 def find_outside_problem(spec: ClusterSpec) -> Problem | None:
     """The panel cannot stop an export's members, which have the ports and the data."""
-    rows = Observation.objects.filter(
-        cluster__name=spec.name, facts__code=stopped.RUNS_OUTSIDE
-    )
-    if not (spec.is_stopped and rows.exists()):
+    if not runs_outside_panel(spec):
         return None
     warning = stopped.runs_outside_warning(spec)
     text = join_sentences(warning.summary, warning.advice)

@@ -13,8 +13,8 @@ from clusters.models import AuthObservation, Cluster, KeyCopy, MemberCertificate
 from clusters.models.credentials import LoginLostError
 from clusters.models.key_backups import current_backups
 from clusters.models.protection import require_unprotected
+from clusters.models.stopped import runs_outside_panel
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.members.stop_start import find_outside_problem
 from clusters.queries.provisioning.removals import preview_removal
 from clusters.queries.texts import translate
 from clusters.queries.tls.expiry import certificate_expiry
@@ -177,7 +177,7 @@ def _tls_notes(
 
 def _member_notes(spec: ClusterSpec) -> Iterator[Text]:
     hosts = dict.fromkeys(m.host for m in spec.members if m.is_stopped)
-    if find_outside_problem(spec):
+    if runs_outside_panel(spec):
         hosts.clear()
         yield say(
             "Members that were started outside the panel keep running. The panel's own "
