@@ -1,5 +1,6 @@
 """Stopping and starting a whole cluster, on the fake engine."""
 
+import threading
 from datetime import timedelta
 
 import pytest
@@ -77,11 +78,12 @@ def test_writes_after_the_first_snapshot_get_a_second(
     cluster, world, change, monkeypatch
 ):
     endpoint, stop = queries.cluster_page("a").endpoints[0], StopMember.apply
-    writes = []
+    writes, lock = [], threading.Lock()  # the followers stop together
 
     def write_then_stop(handler, job, observed):
-        if not writes:
-            writes.append(world.write(endpoint))
+        with lock:
+            if not writes:
+                writes.append(world.write(endpoint))
         stop(handler, job, observed)
 
     monkeypatch.setattr(StopMember, "apply", write_then_stop)
