@@ -1,14 +1,11 @@
 """The segments of change logs at a destination, named as on the panel's disk."""
 
 import re
-from collections.abc import Generator, Iterator
-from contextlib import suppress
-from pathlib import Path
+from collections.abc import Generator
 
 from clusters.backups.encryption import decrypt_stream
 from clusters.backups.epoch_records import EpochDestination
 from clusters.core.backups.change_log import SEGMENT_FOLDER, Segment
-from clusters.disk import translate_os_errors
 
 # A larger file needs the longer timeout of a multipart upload.
 _MAX_SINGLE_REQUEST_BYTES = 1 << 20
@@ -32,16 +29,8 @@ class ChangeLogDestination(EpochDestination):
             if Segment.parse(found[2])
         }
 
-    def _list_segment_files(self) -> Iterator[tuple[str, int]]:
-        with translate_os_errors(root := Path(self._location.address)):
-            for file in root.glob(f"*/{SEGMENT_FOLDER}/*"):
-                with suppress(FileNotFoundError):  # merged meanwhile
-                    yield str(file.relative_to(root)), file.stat().st_size
-
     def save_segment(self, cluster_uuid: str, name: str, content: bytes) -> int:
         """Return the size of the stored file."""
-        if not self._location.is_bucket:  # its disk may have been unmounted since
-            self.initialize("", is_known=True)
         path = self.segment_path(cluster_uuid, name)
         chunks = self._encrypt_if_enabled([content])
         if len(content) > _MAX_SINGLE_REQUEST_BYTES:

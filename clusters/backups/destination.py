@@ -46,17 +46,20 @@ from clusters.backups.object_stores import (
     open_folder_store,
 )
 from clusters.core.backups import panel_archives
+from clusters.core.backups.change_log import SEGMENT_FOLDER
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.backups.key_file import (
     KEY_FILE,
     MARKER_FILE,
+    NO_MARKER,
     KeyFiles,
     is_well_formed,
     key_file_error,
+    marker_error,
 )
 from clusters.core.backups.manifest import KEY, Manifest
 from clusters.core.errors import BackendError
-from clusters.core.text import Text, say
+from clusters.core.text import say
 from clusters.disk import sync_folder, translate_os_errors
 
 _DATA_SUFFIX, _MANIFEST_SUFFIX, _ENCRYPTED_SUFFIX = ".db", ".json", ".age"
@@ -78,6 +81,10 @@ _OWN_FILE = re.compile(
     r"((?P<key>[^/]+/\d{4}-\d\d-\d\dT[\d-]{8}Z-r\d[-\w]*)"
     rf"\.(db|json)(\.age)?|{panel_archives.NAME.pattern})"
     r"(?P<unfinished>#\d+)?"
+)
+_COPY = re.compile(
+    rf"(?!.*#\d+$)({_OWN_FILE.pattern}"
+    rf"|[0-9a-f-]{{36}}/({re.escape(_TLS_KEYS_FILE)}|{SEGMENT_FOLDER}/[^/]+))"
 )
 
 
@@ -133,14 +140,7 @@ class SnapshotDestination:
         """
         marker = self._read_small(MARKER_FILE)
         if marker is None and (is_known or self._identity):
-            raise BackendError(
-                say(
-                    "The destination is empty, although the panel has written to it "
-                    "before."
-                ),
-                code="place_empty",
-                advice=self._advise_without_marker(),
-            )
+            raise self._explain_missing_marker()
         created_identity = ""
         if marker is None:
             # A wrong address fails here. Without a key, this lists unencrypted copies.
@@ -170,19 +170,35 @@ class SnapshotDestination:
             )
         return self._identity if is_encrypted else ""
 
-    def _advise_without_marker(self) -> Text:
-        lost = say(
-            "If only its file {file} is lost, run a recovery drill, and then the "
-            "repair that it offers.",
-            file=MARKER_FILE,
-        )
-        empty = say("Mount its disk, or remove the destination and add it again.")
+    def list_copies(self) -> list[str]:
+        """Return the path of each file that a panel has copied, whatever its key."""
+        paths = [*self._list_files(), *dict(self._list_segment_files())]
+        return sorted(filter(_COPY.fullmatch, paths))
+
+    def _list_segment_files(self) -> Iterator[tuple[str, int]]:
+        """Yield the paths and sizes that the listing of a folder omits."""
         if self._location.is_bucket:
-            empty = say("Restore its files, or remove it and add it again.")
-        with suppress(BackendError):
-            if self._read_small(KEY_FILE) is None and not self.keys():
-                return empty
-        return say("{first} {then}", first=empty, then=lost)
+            return
+        with translate_os_errors(root := Path(self._location.address)):
+            for file in root.glob(f"*/{SEGMENT_FOLDER}/*"):
+                with suppress(FileNotFoundError):  # merged meanwhile
+                    yield str(file.relative_to(root)), file.stat().st_size
+
+    def _explain_missing_marker(self) -> BackendError:
+        if self.list_copies() or self._read_small(KEY_FILE) is not None:
+            return marker_error()
+        text = say(
+            "The destination is empty, although the panel has written to it before."
+        )
+        advice = say("Restore its files, or remove it and add it again.")
+        has_files = bool(self._list_files())
+        if not self._location.is_bucket:
+            advice = say("Mount its disk, or remove the destination and add it again.")
+            with translate_os_errors(root := Path(self._location.address)):
+                has_files = has_files or any(map(Path.is_file, root.iterdir()))
+        if has_files:
+            text = say("The destination has none of the copies that the panel wrote.")
+        return BackendError(text, code=NO_MARKER, advice=advice)
 
     @contextmanager
     def one_listing(self) -> Iterator[None]:
@@ -474,6 +490,7 @@ class SnapshotDestination:
 
     def _encrypt_if_enabled(self, chunks: Iterable[bytes]) -> Iterable[bytes]:
         if not self._location.is_bucket:  # another disk can be mounted at any time
+            self.initialize("", is_known=True)
             self.require_key_file()
         return encrypt_stream(chunks, self._identity) if self._identity else chunks
 

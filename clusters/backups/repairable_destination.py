@@ -2,7 +2,7 @@
 
 import hashlib
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 
 from clusters.backups.change_log_destination import ChangeLogDestination
@@ -24,22 +24,27 @@ class RepairableDestination(ChangeLogDestination):
         """Return whether a small file exists now, whatever the listing showed."""
         return self._read_small(path) is not None
 
-    def list_used_keys(self) -> set[KeyMatch]:
-        """Read the headers of the snapshots and CA keys; segments are too many."""
-        paths = (path for path in self._list_files() if path.endswith(".age"))
-        starts = filter(None, map(self._read_start, (p for p in paths if "/" in p)))
-        return {match_key(start, self._identity) for start, _ in starts}
+    def match_keys(self) -> Iterator[KeyMatch]:
+        """Read the header of each encrypted copy, except those of archives."""
+        paths = (path for path in self.list_copies() if path.endswith(".age"))
+        starts = filter(None, map(self._read_start, paths))
+        return (match_key(start, self._identity) for start, _ in starts)
 
     def find_marker_fault(self) -> FileFault | None:
-        """A marker of another format or setup is no fault; `initialize` refuses it."""
+        """A later format is no fault, nor is the marker of unencrypted copies."""
         if (content := self._read_small(MARKER_FILE)) is None:
             return FileFault.MISSING
         with suppress(ValueError, KeyError, TypeError):
             marker = json.loads(content)
             version = marker["format"]
-            if version > 1 or (version == 1 and "encrypted" in marker):
+            if version > 1 or (version == 1 and self._fits(marker["encrypted"])):
                 return None
         return FileFault.DAMAGED
+
+    def _fits(self, is_encrypted: object) -> bool:
+        if is_encrypted or not self._identity:
+            return True
+        return not all(p.endswith((".age", ".archive")) for p in self.list_copies())
 
     def replace_marker(self) -> None:
         self._write_small(MARKER_FILE, encode_marker(is_encrypted=bool(self._identity)))

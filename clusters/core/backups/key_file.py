@@ -8,8 +8,9 @@ from clusters.core.text import NOTHING, Text, say
 
 MARKER_FILE, KEY_FILE = "etcdpanel.json", "etcdpanel-key.age"
 KEY_FILE_DIFFERS, KEY_FILE_IN_USE = "key_file_differs", "key_file_in_use"
+NO_MARKER = "place_empty"
 # With these errors, a new panel cannot open the destination's copies.
-UNOPENABLE_CODES = (KEY_FILE_DIFFERS, KEY_FILE_IN_USE, "place_empty", "place_unknown")
+UNOPENABLE_CODES = (KEY_FILE_DIFFERS, KEY_FILE_IN_USE, NO_MARKER, "place_unknown")
 # age's header for a passphrase, then a nonce, an identity of 74 characters and a tag.
 _BINARY = re.compile(
     rb"age-encryption\.org/v1\n-> scrypt (?P<salt>[A-Za-z0-9+/]{22}) \d+\n"
@@ -26,6 +27,17 @@ def key_file_error(advice: Text = NOTHING) -> BackendError:
         name=KEY_FILE,
     )
     return BackendError(text, code=KEY_FILE_DIFFERS, advice=advice)
+
+
+def marker_error() -> BackendError:
+    """Return the error for a destination that has other files of a panel."""
+    text = say("The destination's file {name} is missing.", name=MARKER_FILE)
+    advice = say(
+        "If the wrong disk is mounted, mount the right one. If the other files there "
+        "are this panel's, it writes the file again as soon as it may make changes. "
+        "Otherwise add a destination with another folder."
+    )
+    return BackendError(text, code=NO_MARKER, advice=advice)
 
 
 def is_well_formed(content: bytes) -> bool:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from django.utils import timezone
 
 from clusters.backups.destination_errors import MISSING, is_damage
+from clusters.backups.encryption import KeyMatch
 from clusters.backups.repairable_destination import RepairableDestination
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import Segment
@@ -62,12 +63,21 @@ def open_read_only(place: Place) -> RepairableDestination:
 
 
 def has_own_files(place: Place, files: RepairableDestination) -> bool:
-    """Return whether it is the destination, and not the mount point of its disk."""
-    keys = place.copies.values_list("snapshot__key", flat=True)
-    stored = load_key_files(place).stored
-    if stored and files.read_key_file() == stored:
+    """Return whether it is the destination, and not a mount point or another disk."""
+    found = files.read_key_file()
+    if not place.secrets.identity:
+        keys = place.copies.values_list("snapshot__key", flat=True)
+        segments = place.segments.values_list("cluster_uuid", "name")
+        listed = {*files.list_snapshots(), *files.list_segments()}
+        return found is None and not listed.isdisjoint([*keys, *segments])
+    if found and found == load_key_files(place).stored:
         return True
-    return not files.keys().isdisjoint(keys)
+    # Names prove nothing: the same snapshot may be there under another key.
+    if KeyMatch.OWN in files.match_keys():
+        return True
+    last = (place.last_archive or {}).get("name")
+    is_listed = any(one.name == last for one in files.archives())
+    return is_listed and KeyMatch.OTHER not in files.match_keys()
 
 
 def is_manifest_intact(found: Manifest | None, row: Snapshot) -> bool:

@@ -46,15 +46,17 @@ from clusters.models.snapshot_damage import record_damage
 log = logging.getLogger(__name__)
 
 
-def repair_marker(place: Place) -> None:
-    """Write a queued marker, without which the sync cannot open the destination."""
-    if MARKER_FILE not in (place.files_to_repair or ()):
-        return
+def repair_marker(place: Place) -> bool:
+    """Write a lost marker beside the panel's own files; return whether it did."""
     files = create_client(place)
-    if files.find_marker_fault() and has_own_files(place, files):
-        epochs.read_destination_epoch(place, files)
-        if may_make_changes():
-            files.replace_marker()
+    if not (files.find_marker_fault() and has_own_files(place, files)):
+        return False
+    epochs.read_destination_epoch(place, files)
+    if not may_make_changes():
+        return False
+    files.replace_marker()
+    log.warning("%s at %s was replaced", MARKER_FILE, place)
+    return True
 
 
 def pending_repairs(place: Place) -> tuple[QuerySet[PlaceCopy], QuerySet[SegmentCopy]]:

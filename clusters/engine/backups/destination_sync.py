@@ -16,7 +16,7 @@ from django.utils import timezone
 from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.backups.destination_errors import DAMAGED_COPY_CODES, UNSUPPORTED
 from clusters.backups.repairable_destination import RepairableDestination
-from clusters.core.backups.key_file import KEY_FILE
+from clusters.core.backups.key_file import KEY_FILE, NO_MARKER
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import quote, say
 from clusters.engine import epochs
@@ -60,6 +60,7 @@ _MAX_FAILED_COPIES = 3
 # A recorder uploads its segments itself, unless it has stopped or fails to.
 _SEGMENT_GRACE_SECONDS = 30
 _MAX_FAILURE_COUNT = 10_000  # the column is a small integer
+_MARKER_CODES = {NO_MARKER, "place_unknown", "place_open"}
 _MIN_BACKOFF, _MAX_BACKOFF = timedelta(seconds=30), timedelta(hours=1)
 
 
@@ -213,8 +214,7 @@ class _Sync:
         destination, interrupter = self._destination, Interrupter(self._must_go)
         wanted = list(pending_downloads(destination).select_related("snapshot"))
         with interrupter.polling():
-            repair_marker(destination)
-            files = open_destination(destination)
+            files = _open_or_repair(destination)
             _update_destination(
                 destination,
                 on_panel_disk=files.shares_disk_with(self._catalog.folder.root),
@@ -420,6 +420,15 @@ def _name_unreadable_files(
     copied = pending_uploads(destination) | Snapshot.objects.exclude(deleted_at=None)
     handled = rows.filter(pk__in=copied).values_list("key", flat=True) if keys else ()
     return sorted(map(files.manifest_path, keys.difference(handled)))
+
+
+def _open_or_repair(destination: Place) -> RepairableDestination:
+    try:
+        return open_destination(destination)
+    except BackendError as error:
+        if error.code not in _MARKER_CODES or not repair_marker(destination):
+            raise
+    return open_destination(destination)
 
 
 def open_destination(destination: Place) -> RepairableDestination:

@@ -36,7 +36,7 @@ def check_key_file(place: Place, files: RepairableDestination) -> None:
         store_found_key_file(place, differing)
     if not keys.is_faulty:
         return
-    used = files.list_used_keys()
+    used = set(files.match_keys())
     # Where the panel's own copies are, a missing or broken file serves nobody.
     if KeyMatch.OTHER in used and (keys.is_replaced or KeyMatch.OWN not in used):
         raise _other_key_error(is_mixed=KeyMatch.OWN in used)

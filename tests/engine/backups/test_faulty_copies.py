@@ -404,9 +404,6 @@ def test_only_an_admin_changes_the_key_file_with_the_machines_identity(vault):
 
 def test_nothing_is_written_to_a_disk_that_was_unmounted_after_the_drill(vault):
     (vault / MARKER_FILE).unlink()
-    actions.check_destination(ACTOR, "vault")
-    sync_destinations()
-    assert "run a recovery drill" in str(Place.objects.get().cure)
     assert drill()
     shutil.rmtree(vault)
     vault.mkdir()
