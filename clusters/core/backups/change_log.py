@@ -5,6 +5,7 @@ begins whenever the recorder cannot continue. All times are Unix timestamps.
 """
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Self
@@ -147,6 +148,22 @@ class Segment:
         first, last = max(self.first, other.first), min(self.last, other.last)
         return self.log == other.log and first <= last
 
+    def contains(self, other: Self) -> bool:
+        """Return whether it has all of another's revisions and times, as after a merge.
+
+        A catch-up does not contain the files in which another panel has exact times.
+        """
+        return (
+            self != other
+            and self.log == other.log
+            and not (self.is_mismatch or other.is_mismatch or other.is_step_back)
+            and self.first <= other.first
+            and other.last <= self.last
+            and self.timed_from - CLOCK_STEP_SECONDS <= other.timed_from
+            and other.until <= self.until
+            and (self.first < other.first or self.since <= other.since)
+        )
+
     @classmethod
     def parse(cls, name: str) -> Self | None:
         if not (found := _NAME.fullmatch(name)):
@@ -155,3 +172,19 @@ class Segment:
         since, timed_from, until = (int(stamp) / 1000 for stamp in stamps)
         is_mismatch = name.endswith(MISMATCH_SUFFIX)
         return cls(log, int(first), since, int(last), timed_from, until, is_mismatch)
+
+
+def find_merged_parts(segments: Iterable[Segment]) -> set[Segment]:
+    """Return the segments that one of the others, which has changes, contains.
+
+    A merge stores its file before it deletes the parts, so any of them may be left.
+    """
+    parts: set[Segment] = set()
+    wholes: list[Segment] = []
+    for one in sorted(segments, key=lambda s: (s.log, s.first, -s.last, -s.until)):
+        wholes = [s for s in wholes if s.log == one.log and s.last >= one.first - 1]
+        if any(whole.contains(one) for whole in wholes):
+            parts.add(one)
+        elif not one.is_empty:
+            wholes.append(one)
+    return parts

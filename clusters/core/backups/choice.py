@@ -212,8 +212,26 @@ class _Chooser:
             else:
                 found = [self._from_sighting(s, at) for s in self._find_seen(at)]
         if len({(one.etcd_id, one.is_replaced, one.revision) for one in found}) > 1:
-            raise messages.repeated_time_error(at, map(describe_choice, found))
+            dated = map(self._date_by_write, found)
+            raise messages.repeated_time_error(at, map(describe_choice, dated))
         return found[0]
+
+    def _date_by_write(self, choice: Choice) -> Choice:
+        """Replace the requested time with that of the revision, if a log has it."""
+        branch = self._history.find_branch(choice.source) if choice.source else None
+        for run in branch.runs if branch else ():
+            if run.start < choice.revision <= run.last:
+                return replace(choice, at=self._find_write(run, choice.revision)[1])
+        return choice
+
+    def _find_write(self, run: Run, revision: int) -> tuple[float | None, float]:
+        """Return the times between which a revision was written."""
+        start, end = None, run.segments[0].timed_from
+        for one in run.select(max(revision - 1, run.start), revision):
+            times = (seen for seen, own in self._read(one) if own == revision)
+            end = next(times, one.until)
+            start = min(one.since, end - 1) if end <= one.timed_from else end - 1
+        return start, end
 
     def _from_range(self, branch: Branch, found: Range, at: float) -> Choice | None:
         part = [one for one in found.parts if one.since <= at][-1]
@@ -339,11 +357,7 @@ class _Chooser:
     def _find_on(self, branch: Branch, revision: int) -> Choice | None:
         from_lost_base = None
         for run in (run for run in branch.runs[::-1] if run.find_base(revision)):
-            start, end = None, run.segments[0].timed_from
-            for one in run.select(max(revision - 1, run.start), revision):
-                times = (seen for seen, own in self._read(one) if own == revision)
-                end = next(times, one.until)
-                start = min(one.since, end - 1) if end <= one.timed_from else end - 1
+            start, end = self._find_write(run, revision)
             if found := self._from_log(branch, run, revision, end):
                 timing = messages.describe_revision(revision, start, end)
                 if not found.has_failed_test:

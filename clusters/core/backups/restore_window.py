@@ -10,6 +10,7 @@ from clusters.core.backups.change_log import (
     PERIOD_SECONDS,
     GapReason,
     Segment,
+    find_merged_parts,
     get_etcd_id,
     get_reason,
     get_start,
@@ -244,6 +245,39 @@ def _join(segments: Iterable[Segment]) -> list[Run]:
     return runs
 
 
+def _select_for_times(segments: Sequence[Segment]) -> list[Segment]:
+    """Leave out the files that repeat times, which would look like a step of the clock.
+
+    A mark between two files may be from either side of a real step, so it stays.
+    """
+    parts = find_merged_parts(segments)
+    others = [one for one in segments if one not in parts]
+    ends = {one.last for one in others if not one.is_empty}
+    steps = {(one.last, one.since) for one in others if one.is_step_back}
+    starts = {one.first - 1: one for one in others if not one.is_empty}
+    marks = [
+        one
+        for one in parts
+        if one.is_empty
+        if (one.last, one.until) in steps
+        or (one.last in ends and not _is_in(one, starts.get(one.last)))
+    ]
+    return [one for one in others if not _is_recorded_again(one, others)] + marks
+
+
+def _is_in(mark: Segment, following: Segment | None) -> bool:
+    return following is not None and following.contains(mark)
+
+
+def _is_recorded_again(one: Segment, segments: Iterable[Segment]) -> bool:
+    """Return whether a restored panel's catch-up ends within the lost panel's log."""
+    is_catch_up = one.since < one.timed_from and not one.is_empty
+    return is_catch_up and any(
+        other.first <= one.last <= other.last and other.until < one.timed_from
+        for other in segments
+    )
+
+
 def _sort_for_times(run: Run) -> list[Segment]:
     """Sort by revision; of overlapping segments, those with exact times come first.
 
@@ -252,7 +286,8 @@ def _sort_for_times(run: Run) -> list[Segment]:
     """
     ordered: list[Segment] = []
     by_revision = sorted(
-        run.segments, key=lambda s: (s.last, s.is_empty, s.since < s.timed_from)
+        _select_for_times(run.segments),
+        key=lambda s: (s.last, s.is_empty, s.since < s.timed_from),
     )
     for (_, is_empty), group in groupby(by_revision, lambda s: (s.last, s.is_empty)):
         start = (
@@ -274,16 +309,24 @@ def _split(run: Run, confirmed: Segment) -> list[Range]:
     for one in ordered:
         # A mark of a time may follow a later change, if the recorder was catching up.
         back = _MAX_SILENCE_SECONDS if one.is_empty else CLOCK_STEP_SECONDS
-        went_back = one.timed_from < until - back or one.is_step_back
-        is_new_mark = one.is_empty and (went_back or one.timed_from >= until)
+        # Two merged files may share parts, whose times have been reached already.
+        is_shared = one.first <= reached and one.since == one.timed_from
+        latest = one.until if is_shared else one.timed_from
+        went_back = latest < until - back or one.is_step_back
+        is_new_mark = one.is_empty and (went_back or one.until >= until)
         if one.last <= reached and not is_new_mark:
             continue
+        # Only a later catch-up has the revisions in between.
+        has_skipped, reached = one.first - 1 > reached, max(reached, one.first - 1)
         since = min(one.since, one.timed_from) if went_back else max(one.since, until)
         is_overlap = one.first <= reached or one.is_empty
         untimed = one.timed_from - (since if is_overlap else one.since)
-        start = max(one.timed_from, since)
+        # If the clock went back, the shared revisions' times do not begin the range.
+        start = latest if went_back else max(one.timed_from, since)
         if went_back or not ranges:
             ranges.append(Range(run, start, start, reached, reached, GapReason.CLOCK))
+        elif has_skipped:
+            ranges.append(Range(run, start, start, reached, reached, GapReason.UNTIMED))
         elif untimed > MAX_UNTIMED_SECONDS:
             _end_before(ranges, one.since)
             cause = GapReason.CLOCK if one.is_empty else GapReason.UNTIMED

@@ -20,6 +20,7 @@ from clusters.backups.folder import SnapshotFolder
 from clusters.backups.rewind import rewind_database
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups import restore_window as windows
+from clusters.core.backups.change_log import CLOCK_STEP_SECONDS
 from clusters.core.backups.choice import choose
 from clusters.core.backups.destinations import (
     DestinationAddress,
@@ -538,6 +539,42 @@ def test_merged_and_overlapping_files_restore_on_a_panel_with_only_the_destinati
     Snapshot.objects.update(deleted_at=timezone.now())
     sync()
     assert not ChangeSegment.objects.exclude(deleted_at=None).exists()
+
+
+def test_a_new_panel_restores_times_from_a_merged_file_beside_its_parts(
+    log, keys, tmp_path, monkeypatch
+):
+    add_destination(tmp_path / "nas", passphrase="correct horse")
+    written = []
+    with log.recording():
+        log.take_base()
+        # The parts must span more time than a step of the clock that is ignored.
+        end = timezone.now() + timedelta(seconds=3 * CLOCK_STEP_SECONDS)
+        while timezone.now() < end:
+            revision = log.reach(put(keys, a=str(len(written))))
+            at = timezone.now()
+            until(lambda at=at: log.row.confirmed_at > at.timestamp())
+            written.append((at.isoformat(), revision))
+        log.reach(put(keys, a="too late"))
+    sync()
+    parts = log.folder.list_names()
+    monkeypatch.setattr(upkeep, "PERIOD_SECONDS", timezone.now().timestamp())
+    log.keep_up()
+    sync()
+    remote = tmp_path / "nas" / log.uuid / "changes"
+    assert {file.name.removesuffix(".age") for file in remote.iterdir()} > parts
+
+    replace_panel(log)
+    Snapshot.objects.update(wanted_here=True)
+    ChangeSegment.objects.update(wanted_here=True)
+    sync()
+    found = [preview_past_snapshot(ACTOR, "prod", at=at) for at, _ in written]
+    assert [one.revision for one in found] == [revision for _, revision in written]
+    at, revision = written[number := len(written) // 2]
+    restored = log.write(at=at)
+    rows = files.read_keys(log.catalog.folder.data(restored.key))
+    values = [row.value for row in rows if row.key == keys.key("a")]
+    assert (restored.revision, values) == (revision, [b"%d" % number])
 
 
 def test_a_damaged_file_is_replaced_from_an_encrypted_destination(log, keys, tmp_path):

@@ -1,0 +1,49 @@
+"""A merged file beside any of its parts is one history."""
+
+from dataclasses import replace
+from itertools import combinations
+
+import pytest
+
+from clusters.core.backups.change_log import GapReason, Segment, name_log
+from clusters.core.backups.restore_window import BaseSnapshot, RestoreWindow
+
+pytestmark = [pytest.mark.quick, pytest.mark.guarantee]
+
+LOG = name_log(1000, "1", GapReason.ENABLED)
+BASE = BaseSnapshot(LOG, 1, 1000, 1000, "base")
+
+
+def build_part(number, at):
+    return Segment(LOG, 2 * number + 2, at, 2 * number + 3, at, at + 4)
+
+
+def merge(parts):
+    return replace(parts[0], last=parts[-1].last, until=parts[-1].until)
+
+
+def list_ranges(segments):
+    ranges = RestoreWindow(segments, [BASE]).ranges
+    return [(one.since, one.until, one.first, one.last) for one in ranges]
+
+
+def iter_subsets(files):
+    return (own for size in range(len(files) + 1) for own in combinations(files, size))
+
+
+PARTS = [build_part(number, 1000 + 10 * number) for number in range(5)]
+
+
+@pytest.mark.parametrize(
+    "merged", [[merge(PARTS)], [merge(PARTS[:4]), merge(PARTS[2:])]], ids=len
+)
+def test_merged_files_beside_any_of_their_parts_give_one_range(merged):
+    for left in iter_subsets([*PARTS, merge(PARTS[1:3])]):
+        assert list_ranges([*merged, *left]) == [(1000, 1044, 1, 11)], left
+
+
+def test_a_step_of_the_clock_after_a_merged_file_still_divides_the_range():
+    later = build_part(5, 1020)
+    for left in iter_subsets(PARTS):
+        found = list_ranges([merge(PARTS), later, *left])
+        assert found == [(1000, 1044, 1, 11), (1020, 1024, 11, 13)], left
