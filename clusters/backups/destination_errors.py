@@ -40,7 +40,7 @@ _DEBUG_SUFFIX = re.compile(r"\n\s*Debug source:.*", re.DOTALL)
 # The client's errors are nested, and only the innermost one gives the cause.
 _CERTIFICATE = re.compile(r"InvalidCertificate\(\s*(\w{1,60})")
 _INNERMOST = re.compile(r'(?:message|error): "([^"]{1,200})"')
-_NO_SPACE = "No space left on device"
+_NO_SPACE = re.compile("No space left on device|Disk quota exceeded|QuotaExceeded<")
 _BROKEN_BODY = "request or response body error"
 _WRONG_REGION = re.compile(
     "redirect without LOCATION|<Code>(PermanentRedirect|AuthorizationHeaderMalformed"
@@ -296,6 +296,8 @@ def _translate_message(message: str) -> BackendError:
     status = _STATUS.search(message)
     code = _CODE.search(message)
     status_code = status[1] if status else ""
+    if status_code == _FULL or _NO_SPACE.search(message):  # a quota may come as 403
+        return Unavailable(say("There is no space left."), code="place_full")
     is_refused = status_code in _FORBIDDEN or (code and code[1] in _REFUSAL_ADVICE)
     if is_refused or "Permission denied" in message:
         return _access_denied_error(code[1] if code else status_code)
@@ -305,9 +307,6 @@ def _translate_message(message: str) -> BackendError:
             code="bucket_missing",
             advice=say("Create it, or correct the address."),
         )
-    if status_code == _FULL or _NO_SPACE in message:
-        text = say("There is no space left.")
-        return Unavailable(text, code="place_full")
     if status_code:
         detail = _describe_status(message)
         text = say("The server answered with an error: {what}.", what=detail)

@@ -62,6 +62,8 @@ def fake_s3(answer, content_type="application/xml"):
         (400, ERROR % b"AuthorizationHeaderMalformed", "region_wrong", "region"),
         (400, ERROR % b"InvalidAuthenticationInfo", "endpoint_wrong", "like Azure"),
         (507, b"", "place_full", "no space"),
+        (403, b"<Code>QuotaExceeded</Code>", "place_full", "no space"),
+        (400, b"<Code>XMinioAdminBucketQuotaExceeded</Code>", "place_full", "no space"),
         (500, b"<html>proxy</html>", "place_failed", "500"),
     ],
 )
