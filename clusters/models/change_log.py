@@ -350,6 +350,16 @@ def discard_damaged(cluster_uuid: str, segment: Segment) -> None:
     copied = ChangeSegment.of(cluster_uuid, [segment]).filter(copies__in=usable)
     if not copied.update(is_here=False, wanted_here=True):
         mark_damaged(cluster_uuid, [segment])
+        keep_parts(cluster_uuid, segment)
+
+
+def keep_parts(cluster_uuid: str, lost: Segment) -> None:
+    """Cancel the deletion of the files that were merged into one that is lost."""
+    rows = ChangeSegment.objects.filter(cluster_uuid=cluster_uuid)
+    deleted = (row.segment for row in rows.exclude(deleted_at=None).only("name"))
+    ChangeSegment.of(cluster_uuid, filter(lost.contains, deleted)).update(
+        deleted_at=None
+    )
 
 
 @transaction.atomic

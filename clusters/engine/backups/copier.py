@@ -22,6 +22,7 @@ from clusters.core.quantities import DISK_NEEDED
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
 from clusters.engine.backups.copy_index import CopyIndex
+from clusters.engine.backups.deletion_order import awaits_replacement
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Installation, Place, PlaceCopy, Snapshot
@@ -45,6 +46,9 @@ def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:
     copies = PlaceCopy.objects.filter(
         place=destination, snapshot__deleted_at__isnull=False
     )
+    clusters = set(copies.values_list("snapshot__cluster_uuid", flat=True))
+    waiting = [one for one in clusters if awaits_replacement(destination, one)]
+    copies = copies.exclude(snapshot__cluster_uuid__in=waiting)
     return copies.exclude(snapshot__key__in=get_keys_in_use())
 
 

@@ -14,7 +14,7 @@ from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.backups.destination_errors import MISSING, is_damage
 from clusters.core.backups.change_log import LOG_DAMAGED
 from clusters.core.errors import BackendError
-from clusters.engine.snapshot_catalog.change_logs import removable_segments
+from clusters.engine.backups.deletion_order import select_segment_deletions
 from clusters.models import ChangeRecorder, ChangeSegment, Place
 from clusters.models.availability import ABSENT, is_here
 from clusters.models.change_log import SegmentCopy, discard_damaged, record_if_lost
@@ -23,7 +23,7 @@ from clusters.models.panel_state import may_make_changes
 log = logging.getLogger(__name__)
 
 # Segments are small, so a transfer takes about one round trip.
-_THREADS, _BATCH = 8, 64
+_THREADS, _BATCH, _SERIAL_BATCH = 8, 64, 16
 
 # The cluster's UUID and the segment's name.
 _Key = tuple[str, str]
@@ -113,10 +113,7 @@ class SegmentCopier:
                 record_if_lost(row)
 
     def update(self) -> bool:
-        """Upload a batch, or else delete one; return whether there was any.
-
-        Uploads go first, so a merged segment arrives before its parts are deleted.
-        """
+        """Upload a batch, or else delete one; return whether there was any."""
         rows = list(ChangeSegment.pending_uploads(self._destination)[:_BATCH])
         sizes: dict[int, int | None] = {}
         failures = self._transfer(lambda r: sizes.update({r.pk: self.upload(r)}), rows)
@@ -125,8 +122,10 @@ class SegmentCopier:
             discard_damaged(row.cluster_uuid, row.segment)
             del failures[row]
         if not failures and len(rows) < _BATCH:
-            old = list(removable_segments().filter(places=self._destination)[:_BATCH])
-            failures = self._transfer(self._remove, old)
+            parts, expired = select_segment_deletions(self._destination)
+            # One at a time, so that an interruption leaves no gap in the log.
+            old = parts[:_BATCH] or expired[:_SERIAL_BATCH]
+            failures = self._transfer(self._remove, old, _THREADS if parts else 1)
             self._forget([row.pk for row in old if row not in failures])
             rows += old
         for error in failures.values():
@@ -157,7 +156,10 @@ class SegmentCopier:
         return bool(rows)
 
     def _transfer(
-        self, call: Callable[[ChangeSegment], None], rows: Sequence[ChangeSegment]
+        self,
+        call: Callable[[ChangeSegment], None],
+        rows: Sequence[ChangeSegment],
+        at_once: int = _THREADS,
     ) -> dict[ChangeSegment, BackendError]:
         failures: dict[ChangeSegment, BackendError] = {}
 
@@ -172,7 +174,7 @@ class SegmentCopier:
                 failures[row] = error
 
         if rows:
-            with ThreadPoolExecutor(_THREADS) as threads:
+            with ThreadPoolExecutor(at_once) as threads:
                 list(threads.map(attempt, rows))
         return failures
 

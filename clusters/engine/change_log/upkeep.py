@@ -22,6 +22,7 @@ from clusters.core.backups.change_log import (
     DEFAULT_UPLOAD_SECONDS,
     PERIOD_SECONDS,
     Segment,
+    find_merged_parts,
 )
 from clusters.core.backups.restore_window import BaseSnapshot, Run
 from clusters.core.errors import BackendError
@@ -88,7 +89,13 @@ class LogUpkeep:
         self._merge_consecutive(ended.filter(is_foreign=False).only("name", "size"))
 
     def _merge_consecutive(self, rows: Iterable[ChangeSegment]) -> None:
-        for group in _group(sorted(rows, key=lambda row: row.segment)):
+        by_segment = {row.segment: row for row in rows}
+        # A merge that was killed, or a lost panel's, has left these.
+        parts = find_merged_parts(by_segment)
+        changes = (one for one in parts if not one.is_empty)
+        ChangeSegment.of(self._cluster, changes).update(deleted_at=timezone.now())
+        whole = sorted(by_segment.keys() - parts)
+        for group in _group([by_segment[one] for one in whole]):
             if len(group) > 1:
                 self._pace()
                 self._merge(group)
@@ -108,6 +115,8 @@ class LogUpkeep:
                 size=self._folder.publish(staged, merged),
                 activity=activity.as_json(),
                 held_until=timezone.now().timestamp(),
+                is_damaged=False,  # it may replace a lost file of the same parts
+                deleted_at=None,
                 **rows.aggregate(verified_revision=Max("verified_revision")),
             )
             rows.exclude(name=merged.name).update(deleted_at=timezone.now())

@@ -18,7 +18,10 @@ from clusters.core.errors import BackendError
 from clusters.core.quantities import DISK_NEEDED
 from clusters.core.text import Text, say
 from clusters.engine.snapshot_catalog.change_logs import LogRetention, index_segments
-from clusters.engine.snapshot_catalog.previous_panel import report_lost_bases
+from clusters.engine.snapshot_catalog.previous_panel import (
+    keep_replaced,
+    report_lost_bases,
+)
 from clusters.engine.snapshot_catalog.retention import (
     apply_retention,
     spare_newest_data,
@@ -302,6 +305,7 @@ class SnapshotCatalog:
     def _mark_missing(self, gone: Collection[str]) -> None:
         """Mark files as missing locally; drop rows that have no copy either."""
         for key in gone:
+            keep_replaced(key)
             Snapshot.objects.filter(key=key).update(is_here=False)
         without_files = Snapshot.objects.without_files().filter(is_settled=True)
         awaited = report_lost_bases(without_files.filter(deleted_at=None))

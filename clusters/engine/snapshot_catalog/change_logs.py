@@ -23,6 +23,7 @@ from clusters.models.availability import SegmentQuerySet
 from clusters.models.change_log import (
     discard_damaged,
     find_segments,
+    keep_parts,
     load_bases,
     load_window,
 )
@@ -50,6 +51,8 @@ def index_segments(root: Path) -> None:
         if (size := ChangeLogFolder(root, uuid).measure_file(name)) is not None:
             ChangeSegment.add_names([(uuid, name)], size=size)
     if known:
+        for row in rows.without_files().filter(deleted_at=None, is_foreign=False):
+            keep_parts(row.cluster_uuid, row.segment)
         rows.without_files().delete()
         _check_sizes(root)
 

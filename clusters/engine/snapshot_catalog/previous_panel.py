@@ -5,10 +5,11 @@ from collections.abc import Collection
 from django.utils import timezone
 
 from clusters.core.backups.change_log import get_etcd_id
+from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.backups.restore_window import Run
 from clusters.core.errors import Unavailable
 from clusters.core.text import say
-from clusters.models import ChangeRecorder, Place, Snapshot
+from clusters.models import ChangeRecorder, ChangeSegment, Place, PlaceCopy, Snapshot
 from clusters.models.change_log import load_bases, load_window, record_damage_gap
 
 _HOUR = 3600
@@ -28,6 +29,21 @@ def require_listings() -> None:
     if place := _find_unlisted():
         text = say("The backup destination {name} is not checked yet.", name=place.name)
         raise Unavailable(text, code="destination_not_listed")
+
+
+def keep_replaced(gone: str) -> None:
+    """Cancel a cluster's pending deletions if a backup is gone before it was copied.
+
+    Retention counted on that backup, and now decides again. It never deletes a manual
+    snapshot, so that deletion stands.
+    """
+    lost = Snapshot.taken.filter(key=gone, deleted_at=None, copies=None)
+    for cluster in lost.values_list("cluster_uuid", flat=True):
+        own = Snapshot.taken.filter(cluster_uuid=cluster).exclude(deleted_at=None)
+        own = own.exclude(manifest__reason=SnapshotReason.MANUAL)
+        copied = own.filter(copies__in=PlaceCopy.usable())
+        copied.update(deleted_at=None, is_settled=False)
+        ChangeSegment.objects.filter(cluster_uuid=cluster).update(deleted_at=None)
 
 
 def report_lost_bases(gone: Collection[Snapshot]) -> set[str]:
