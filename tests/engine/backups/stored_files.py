@@ -57,6 +57,16 @@ class Destination:
                 return pyrage.decrypt(self.files[name], [self.key])
         return None
 
+    def list_opened_only_by(self, identity):
+        """Return the copies that this key opens, and the passphrase does not."""
+        keys = [pyrage.x25519.Identity.from_str(identity)] if identity else []
+        found = []
+        for name in (n for n in self.files if "/" in n and not self.decrypt(n)):
+            with suppress(pyrage.DecryptError):
+                pyrage.decrypt(self.files[name], keys)
+                found.append(name)
+        return sorted(found)
+
     def has_data(self, original):
         return self.decrypt(f"{original.path}.age") == original.content
 

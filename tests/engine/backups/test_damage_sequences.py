@@ -7,17 +7,16 @@ panel reads that file.
 
 import hashlib
 import os
-import random
 import re
 import shutil
 import time
 import uuid
 from collections import Counter
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from datetime import UTC, datetime
+from functools import partial
 
 import pytest
-from django.db import transaction
 
 from clusters import actions, queries
 from clusters.actions.backups.destination_repair import repair_destination
@@ -25,22 +24,13 @@ from clusters.backups import destination, encryption
 from clusters.backups.change_log import CHANGES, ChangeLogFolder, pack_records
 from clusters.core.advice.backups import judge_backups
 from clusters.core.backups.change_log import GapReason, Segment, name_log
-from clusters.core.backups.destinations import (
-    DestinationAddress,
-    DestinationRequest,
-    DestinationSecrets,
-)
 from clusters.core.backups.drill import DrillReport
 from clusters.core.backups.restore_settings import RestoreSettings
-from clusters.core.errors import BackendError, PanelError
-from clusters.engine import wiring
-from clusters.engine.backups import destination_sync
+from clusters.core.errors import BackendError, PanelError, SpecError
 from clusters.engine.backups.copy_inspection import CopyInspector, open_read_only
 from clusters.etcd.compat import etcdrpc
 from clusters.models import (
     ChangeSegment,
-    Cluster,
-    Installation,
     Place,
     Snapshot,
     SnapshotSchedule,
@@ -58,6 +48,7 @@ from tests.engine.backups.stored_files import (
     Original,
     read_all,
 )
+from tests.engine.backups.story_panel import StoryPanel
 from tests.engine.backups.test_faulty_copies import record
 from tests.engine.conftest import ACTOR
 from tests.key_files import lock_quickly
@@ -67,7 +58,7 @@ from tests.stored_snapshots import store_snapshot
 pytestmark = pytest.mark.guarantee
 
 EXAMPLES = int(os.environ.get("ETCDPANEL_TEST_STORIES") or 10)
-STEPS, SIZE, NO_CAP, MAX_SYNCS = 25, 70_000, 1 << 40, 12
+STEPS, SIZE = 25, 70_000
 PANEL_STEPS = {
     "snapshot": 6,
     "segment": 4,
@@ -79,11 +70,13 @@ PANEL_STEPS = {
     "verify": 1,
     "add_again": 1,
     "new_panel": 2,
+    "follow_advice": 2,
 }
 FAULTS = {
     "damage_copy": 7,
     "damage_original": 3,
     "swap_key_file": 1,
+    "expire": 2,
     "unmount": 1,
     "remount": 2,
     "remember": 1,
@@ -91,20 +84,12 @@ FAULTS = {
 }
 
 
-class Story:
+class Story(StoryPanel):
     """One example. The methods without an underscore are its steps."""
 
     def __init__(self, number, settings, folder):
-        self.random, self.settings, self.folder = (
-            random.Random(number),
-            settings,
-            folder,
-        )
-        self.home = settings.PANEL_HOME / "snapshots"
-        self.vault, self.disk, self.past = (folder / n for n in ("v", "disk", "past"))
-        self.vault.mkdir(parents=True)
-        self.cluster = Cluster.objects.get()
-        self.uuid, self.max_bytes = str(self.cluster.pk), NO_CAP
+        super().__init__(number, settings, folder)
+        self.disk, self.past = folder / "disk", folder / "past"
         self.now, self.revision = (int(time.time()) // 3600 - 20) * 3600, 1
         has_log = self.random.random() < 0.6
         self.log = name_log(self.now, "1", GapReason.ENABLED) if has_log else ""
@@ -112,19 +97,24 @@ class Story:
         self.originals, self.permanent = [], set()
         # The contents of files that were changed without a change of size.
         self.changed, self.unnoticed = set(), set()
+        # The names and contents of the destination's files, in the order of writing.
+        self.written = {}
         self._add_destination()
         self.snapshot()
         self.segment()
         self.sync()
+        self._note_writes()
 
     def run(self, step):
         print(step, flush=True)  # noqa: T201 (shown with a failure)
-        if step in FAULTS:
+        if step in FAULTS or step == "follow_advice":
             getattr(self, step)()
+            self._note_writes()
             return
         before = Destination(self.vault)
         intact = self._find_intact(before)
         getattr(self, step)()
+        self._note_writes()
         after = Destination(self.vault)
         lost = (intact & self._find_needed(intact)) - self._find_intact(after)
         assert not [one.path for one in lost], "the last intact file is gone"
@@ -223,10 +213,26 @@ class Story:
                 actions.open_snapshot(ACTOR, row.id)
             self.unnoticed.discard(local.get(row.path.removeprefix("snapshots/")))
 
-    def add_again(self):
-        actions.remove_destination(ACTOR, "vault", confirm="vault")
+    def add_again(self, folder=None):
+        stored = Destination(self.vault)
+        at_risk = stored.list_opened_only_by(Place.objects.get().secrets.identity)
+        has_consented = self._remove_destination()
+        assert has_consented or not at_risk, f"the only key of {at_risk} is discarded"
+        self.vault = folder or self.vault
         self._add_destination()
         self.sync()
+
+    def _remove_destination(self):
+        """Return whether the panel asked for consent to the loss of its key."""
+        remove = partial(actions.remove_destination, ACTOR, "vault", confirm="vault")
+        try:
+            remove()
+        except SpecError as error:
+            if "only_key" not in {one.code for one in error.problems}:
+                raise
+            remove(accept=["only_key"])
+            return True
+        return False
 
     def new_panel(self):
         """Restore by name on an empty panel, which must warn of newer data."""
@@ -266,12 +272,15 @@ class Story:
             ]
             if not found:
                 return
-            print(found[0].summary)  # noqa: T201 (shown with a failure)
+            print(found[0].summary, found[0].remedies[0].text)  # noqa: T201 (shown with a failure)
             self._follow(found[0].remedies[0])
         pytest.fail(f"The advice does not end {found}")
 
     def _follow(self, remedy):
         advice = " ".join((str(remedy.text), *remedy.commands))
+        if "add it again" in advice and self.random.random() < 0.5:
+            self._follow_to_removal()  # a user may take any of the alternatives
+            return
         if "run a recovery drill" in advice:
             self.drill()
             self.repair()
@@ -281,12 +290,18 @@ class Story:
             actions.delete_snapshot(
                 ACTOR, find_snapshot(prefix), accept=["base_snapshot"]
             )
-        if "another folder" in advice:
-            self.vault = self.folder / uuid.uuid4().hex
-            self.vault.mkdir()
         is_failing = Place.objects.get().code
-        if is_failing and re.search("add it again|another folder", advice):
-            self.add_again()
+        if is_failing and "another folder" in advice:
+            (other := self.folder / uuid.uuid4().hex).mkdir()
+            self.add_again(other)
+        elif is_failing and "add it again" in advice:
+            self._follow_to_removal()
+
+    def _follow_to_removal(self):
+        key = Place.objects.get().secrets.identity
+        at_risk = Destination(self.vault).list_opened_only_by(key)
+        assert not at_risk, f"the advice discards the only key of {at_risk}"
+        self.add_again()
 
     # Faults
 
@@ -299,6 +314,19 @@ class Story:
     def swap_key_file(self):
         key_file = lock_quickly(encryption.new_identity(), PASSPHRASE)
         (self.vault / KEY_FILE).write_bytes(key_file)
+
+    def expire(self):
+        """Delete all that is older than some time, as a bucket's expiry rule does."""
+        files = read_all(self.vault).items()
+        names = [name for name, content in self.written if (name, content) in files]
+        for name in names[: self.random.randint(2, max(len(names), 2))]:
+            print("  expire", name)  # noqa: T201 (shown with a failure)
+            (self.vault / name).unlink()
+
+    def _note_writes(self):
+        """Within one step, the marker and the key file come first."""
+        files = read_all(self.vault).items()
+        self.written |= dict.fromkeys(sorted(files, key=lambda f: ("/" in f[0], f[0])))
 
     def unmount(self):
         shutil.rmtree(self.disk, ignore_errors=True)
@@ -407,46 +435,6 @@ class Story:
     def _judge(self):
         ((_, facts),) = load_backups([find_cluster("a")], list(Place.objects.all()))
         return judge_backups(facts)
-
-    def _catalog(self):
-        catalog = wiring.get_snapshot_catalog()
-        catalog.max_bytes = self.max_bytes
-        return catalog
-
-    def _sync(self):
-        actions.check_destination(ACTOR, "vault")
-        for _ in range(MAX_SYNCS):
-            self._catalog().maintain()
-            if not (due := destination_sync.get_due_destinations()):
-                break
-            destination_sync.sync_destination(*due, self._catalog(), lambda: False)
-            Place.objects.update(on_panel_disk=False)
-        else:
-            pytest.fail("The syncs do not end.")
-        assert Place.objects.get().code != "place_error"
-
-    def _add_destination(self, folder=None):
-        where = DestinationAddress(address=str(folder or self.vault))
-        secrets = DestinationSecrets(passphrase=PASSPHRASE)
-        request = DestinationRequest(name="vault", where=where, secrets=secrets)
-        actions.add_destination(ACTOR, request)
-
-    @contextmanager
-    def as_new_panel(self):
-        other, home = self.folder / "other", self.settings.PANEL_HOME
-        self.settings.PANEL_HOME = other / "home"
-        with transaction.atomic():
-            for model in (Place, Snapshot, ChangeSegment, SnapshotSchedule):
-                model.objects.all().delete()
-            # Without the rows that refer to it, which the rollback keeps anyway.
-            Cluster.objects.all()._raw_delete("default")
-            Installation.objects.all().delete()
-            self._add_destination(shutil.copytree(self.vault, other / "vault"))
-            self._sync()
-            yield
-            transaction.set_rollback(True)
-        self.settings.PANEL_HOME = home
-        shutil.rmtree(other)
 
 
 @pytest.mark.parametrize("number", range(seed(), seed() + EXAMPLES))
