@@ -16,6 +16,7 @@ from django.db import connection, transaction
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.backups.folder import SnapshotFolder
 from clusters.disk import make_folder, write_json
+from clusters.drivers.process import control
 from clusters.drivers.process.folders import FolderStore
 from clusters.engine.health import claims, full_check
 from clusters.engine.worker_identity import get_home_id
@@ -180,6 +181,13 @@ def write_download(root):
 def test_written_files_survive_a_power_loss(write, disk, tmp_path):
     write(tmp_path)
     assert disk.differences() == []
+
+
+def test_a_member_still_counts_as_started_after_a_power_loss(disk, tmp_path):
+    control.start(tmp_path, ["sleep", "60"], {})
+    lost = disk.differences()
+    with control.stopped(tmp_path):
+        assert lost == []
 
 
 def test_a_download_into_a_mounted_file_survives(disk, tmp_path, monkeypatch):

@@ -185,7 +185,9 @@ def _write_pid_file(
         "started": started,
         "started_at": _format_timestamp(started),
     }
-    write_json(folder / "pid.json", record, durable=False)
+    # Without it after a power loss, the member counts as never started, and an
+    # operation that has passed its start step would wait for it in vain.
+    write_json(folder / "pid.json", record, durable=True)
 
 
 def _record_exit(
