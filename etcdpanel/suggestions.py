@@ -79,7 +79,6 @@ _COMMAND_SYNONYMS = _by_synonym(
         "cluster clear-alarms": "alarm, alarm disarm",
         "cluster undo-restore": "migration undo",
         "member list": "cluster members, member health",
-        "member start": "cluster start",
         "tls undo": "tls disable",
         "certificate issue": "certificate renew",
         "member add": "member promote",

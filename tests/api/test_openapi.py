@@ -117,11 +117,12 @@ def test_response_serializer_has_every_field_of_its_view(answer, view, kept_back
 def test_create_body_has_every_cluster_request_field():
     fields = {field.name for field in dataclasses.fields(ClusterRequest)}
 
-    # Stores and restores from a snapshot have their own endpoints.
+    # Stores, clones and restores from a snapshot have their own endpoints.
     assert set(cluster_bodies.CreateBody().fields) == fields - {
         "serves",
         "volume",
         "snapshot",
+        "clone",
         "point",
         "preferred_ports",
         "raise_revision",

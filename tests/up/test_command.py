@@ -146,7 +146,6 @@ def test_unknown_command_suggests_the_closest(etcdpanel, typed, meant):
         ("defrag shop", ["cluster defrag"]),
         ("shop status", ["status"]),
         ("start", ["run"]),
-        ("cluster start shop", ["member start"]),
         ("backup shop", ["snapshot save", "panel backup"]),
         ("--json cluster list", ["cluster list"]),
         ("stauts", ["status"]),
