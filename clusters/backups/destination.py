@@ -185,8 +185,11 @@ class SnapshotDestination:
                     yield str(file.relative_to(root)), file.stat().st_size
 
     def _explain_missing_marker(self) -> BackendError:
-        if self.list_copies() or self._read_small(KEY_FILE) is not None:
-            return marker_error()
+        has_key_file = self._read_small(KEY_FILE) is not None
+        if has_key_file or self.list_copies():
+            return marker_error(
+                lacks_key_file=bool(self._identity) and not has_key_file
+            )
         text = say(
             "The destination is empty, although the panel has written to it before."
         )

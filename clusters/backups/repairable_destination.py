@@ -11,6 +11,7 @@ from clusters.backups.encryption import KeyMatch, match_key
 from clusters.core.backups.drill import FileFault
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import Manifest
+from clusters.core.errors import BackendError
 
 
 class RepairableDestination(ChangeLogDestination):
@@ -25,10 +26,23 @@ class RepairableDestination(ChangeLogDestination):
         return self._read_small(path) is not None
 
     def match_keys(self) -> Iterator[KeyMatch]:
-        """Read the header of each encrypted copy, except those of archives."""
-        paths = (path for path in self.list_copies() if path.endswith(".age"))
-        starts = filter(None, map(self._read_start, paths))
-        return (match_key(start, self._identity) for start, _ in starts)
+        """Read the header of each encrypted copy, except those of archives.
+
+        An unreadable file is an error only if no other has the panel's key.
+        """
+        refusal, matches = None, set[KeyMatch]()
+        for path in self.list_copies():
+            try:
+                found = self._read_start(path) if path.endswith(".age") else None
+            except BackendError as error:  # such as an archived file
+                if self.affects_all_files(error):
+                    raise
+                refusal, found = error, None
+            if found:
+                matches.add(match := match_key(found[0], self._identity))
+                yield match
+        if refusal and KeyMatch.OWN not in matches:
+            raise refusal
 
     def find_marker_fault(self) -> FileFault | None:
         """A later format is no fault, nor is the marker of unencrypted copies."""

@@ -203,4 +203,12 @@ RETIRED = (
     say("No quorum: the only member is not serving."),
     say("No quorum: {serving} of {size} members serving, {needed} needed."),
     say("No quorum: no member that answers the panel can serve reads."),
+    say(
+        "If only its file {file} is lost, run a recovery drill, and then the repair "
+        "that it offers."
+    ),
+    say(
+        "The destination's keys cannot be decrypted. Remove the destination and add it "
+        "again."
+    ),
 )

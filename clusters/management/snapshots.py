@@ -70,6 +70,13 @@ def _snapshot_row(row: SnapshotRow) -> tuple[str, ...]:
     )
 
 
+def _copy_notes(row: SnapshotRow) -> Iterator[str]:
+    if names := ", ".join(row.damaged_places):
+        yield _("damaged at %(places)s") % {"places": names}
+    if names := ", ".join(row.unopenable_places):
+        yield _("a new panel cannot open %(places)s") % {"places": names}
+
+
 def _notes(row: SnapshotRow) -> Iterator[str]:
     if row.availability == "lost":
         yield row.proof
@@ -77,8 +84,7 @@ def _notes(row: SnapshotRow) -> Iterator[str]:
         yield _("verification failed")
     elif row.proven_at:
         yield _("verified")
-    if row.damaged_places:
-        yield _("damaged at %(places)s") % {"places": ", ".join(row.damaged_places)}
+    yield from _copy_notes(row)
     if row.before_key_drop:
         yield _("last before a sharp drop in keys")
     if row.is_cluster_deleted:

@@ -2,6 +2,7 @@
 
 import os
 import uuid
+from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path
 
@@ -10,7 +11,9 @@ from django.db import IntegrityError, transaction
 from django.utils import timezone
 from django.views.decorators.debug import sensitive_variables
 
-from clusters.actions.audit import record_settings, subjects
+from clusters.actions.acceptance import require_accepted
+from clusters.actions.audit import record_change, record_settings, subjects
+from clusters.actions.backups.destination_removal import secure_key
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.submission import AccessLevel, Actor, authorize
@@ -192,17 +195,33 @@ def check_destination(actor: Actor, name: str) -> Place:
     return _sync_now(find_destination(name))
 
 
-@atomic_action("destination.remove", Policy.CHANGE_PANEL, subjects.destination)
-def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
-    """Remove a destination from the panel, leaving its files in place."""
+@action("destination.remove", Policy.CHANGE_PANEL, subjects.destination)
+def remove_destination(
+    actor: Actor, name: str, *, confirm: str, accept: Collection[str] = ()
+) -> None:
+    """Remove a destination from the panel, leaving its files in place.
+
+    If that may delete the only key of its copies, `accept` must have `only_key`.
+    """
     destination = _find_to_change(actor, name)
     if confirm != destination.name:
         text = say("Type {name} to confirm.", name=destination.name)
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
-    report_advisory(removal_warnings(destination))
-    remember_damage(destination)
-    destination.delete()
-    transaction.on_commit(enqueue_snapshot_maintenance)
+    key = secure_key(destination)
+    with transaction.atomic():
+        destination = _find_to_change(actor, name)
+        warnings = tuple(removal_warnings(destination, key))
+        key_loss = [one for one in warnings if one.code == "only_key"]
+        require_accepted(actor, key_loss, accept)
+        report_advisory(warnings)
+        before = subjects.destination({"name": name})
+        remember_damage(destination)
+        destination.delete()
+        after = subjects.destination({"name": name})
+        if key_loss and "only_key" in accept:
+            after = replace(after, settings={"accepted": "only_key"})
+        record_change(actor, "destination.remove", before, after)
+        transaction.on_commit(enqueue_snapshot_maintenance)
 
 
 @atomic_action("snapshot.fetch", Policy.CHANGE_SNAPSHOT, subjects.snapshot)
@@ -228,8 +247,9 @@ def read_secrets(destination: Place, *, field: str) -> DestinationSecrets:
         return destination.secrets
     except DecryptionError as error:
         text = say(
-            "The destination's keys cannot be decrypted. Remove the destination and "
-            "add it again."
+            "The destination's keys cannot be decrypted. Add the previous key to "
+            "ETCDPANEL_SECRET_KEY_FALLBACKS. If that key is lost, remove the "
+            "destination and add it again."
         )
         raise SpecError([Problem(field=field, code=error.code, text=text)]) from error
 

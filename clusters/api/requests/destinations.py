@@ -76,3 +76,7 @@ class PlaceDeleteQuery(StrictSerializer):
     confirm = text_parameter(
         "The destination's name again, as confirmation. Required.", max_length=100
     )
+    accept = text_parameter(
+        "`only_key`, to remove it although that may delete the only key of its copies.",
+        max_length=300,
+    )

@@ -57,6 +57,9 @@ class SnapshotAnswer(Answer):
     path = described("The file, below ETCDPANEL_HOME.")
     is_here = described("False: the snapshot is stored only at backup destinations.")
     damaged_places = described("The `places` whose copy is damaged or missing.")
+    unopenable_places = described(
+        "The `places` that a new panel cannot open; their status says why."
+    )
     availability = described(
         "`here`: an intact file is on the panel's disk. `fetchable`: only a "
         "destination has one. `lost`: none is left."

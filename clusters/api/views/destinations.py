@@ -106,7 +106,10 @@ class DestinationDetail(ApiView):
     )
     def delete(self, request: Request, name: str) -> Response:
         query = parse_query(request, PlaceDeleteQuery)
-        actions.remove_destination(self.get_actor(), name, **query)
+        confirm, accept = query["confirm"], query["accept"].split(",")
+        actions.remove_destination(
+            self.get_actor(), name, confirm=confirm, accept=accept
+        )
         return Response(status=status.HTTP_204_NO_CONTENT)
 
 

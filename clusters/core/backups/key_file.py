@@ -2,6 +2,7 @@
 
 import re
 from dataclasses import dataclass, field
+from enum import Enum, auto
 
 from clusters.core.errors import BackendError
 from clusters.core.text import NOTHING, Text, say
@@ -9,8 +10,9 @@ from clusters.core.text import NOTHING, Text, say
 MARKER_FILE, KEY_FILE = "etcdpanel.json", "etcdpanel-key.age"
 KEY_FILE_DIFFERS, KEY_FILE_IN_USE = "key_file_differs", "key_file_in_use"
 NO_MARKER = "place_empty"
+MARKER_CODES = (NO_MARKER, "place_unknown", "place_open")
 # With these errors, a new panel cannot open the destination's copies.
-UNOPENABLE_CODES = (KEY_FILE_DIFFERS, KEY_FILE_IN_USE, NO_MARKER, "place_unknown")
+UNOPENABLE_CODES = (KEY_FILE_DIFFERS, KEY_FILE_IN_USE, *MARKER_CODES)
 # age's header for a passphrase, then a nonce, an identity of 74 characters and a tag.
 _BINARY = re.compile(
     rb"age-encryption\.org/v1\n-> scrypt (?P<salt>[A-Za-z0-9+/]{22}) \d+\n"
@@ -18,6 +20,15 @@ _BINARY = re.compile(
     re.DOTALL,
 )
 _ARMORED = b"-----BEGIN AGE ENCRYPTED FILE-----"
+
+
+class KeyState(Enum):
+    """Whether a destination's copies can be read without the panel's key."""
+
+    SAFE = auto()  # the key file is there, or there is no key
+    UNUSED = auto()  # neither the key file nor a copy with this key is there
+    UNCONFIRMED = auto()
+    ONLY_HERE = auto()
 
 
 def key_file_error(advice: Text = NOTHING) -> BackendError:
@@ -29,12 +40,19 @@ def key_file_error(advice: Text = NOTHING) -> BackendError:
     return BackendError(text, code=KEY_FILE_DIFFERS, advice=advice)
 
 
-def marker_error() -> BackendError:
+def marker_error(*, lacks_key_file: bool) -> BackendError:
     """Return the error for a destination that has other files of a panel."""
     text = say("The destination's file {name} is missing.", name=MARKER_FILE)
+    if lacks_key_file:
+        text = say(
+            "The destination's files {marker} and {key_file} are missing, so a new "
+            "panel cannot open the copies, even with the passphrase.",
+            marker=MARKER_FILE,
+            key_file=KEY_FILE,
+        )
     advice = say(
         "If the wrong disk is mounted, mount the right one. If the other files there "
-        "are this panel's, it writes the file again as soon as it may make changes. "
+        "are this panel's, it writes what is missing as soon as it may make changes. "
         "Otherwise add a destination with another folder."
     )
     return BackendError(text, code=NO_MARKER, advice=advice)

@@ -16,7 +16,7 @@ from django.utils import timezone
 from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.backups.destination_errors import DAMAGED_COPY_CODES, UNSUPPORTED
 from clusters.backups.repairable_destination import RepairableDestination
-from clusters.core.backups.key_file import KEY_FILE, NO_MARKER
+from clusters.core.backups.key_file import KEY_FILE, MARKER_CODES, key_file_error
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import quote, say
 from clusters.engine import epochs
@@ -37,7 +37,7 @@ from clusters.engine.backups.copy_repair import (
 )
 from clusters.engine.backups.destination_client import create_client
 from clusters.engine.backups.interruption import Interrupted, Interrupter
-from clusters.engine.backups.key_file_check import check_key_file
+from clusters.engine.backups.key_file_check import check_key_file, keep_reporting
 from clusters.engine.backups.key_sync import has_pending_keys, index_keys, write_keys
 from clusters.engine.backups.segment_copies import (
     SegmentCopier,
@@ -60,7 +60,6 @@ _MAX_FAILED_COPIES = 3
 # A recorder uploads its segments itself, unless it has stopped or fails to.
 _SEGMENT_GRACE_SECONDS = 30
 _MAX_FAILURE_COUNT = 10_000  # the column is a small integer
-_MARKER_CODES = {NO_MARKER, "place_unknown", "place_open"}
 _MIN_BACKOFF, _MAX_BACKOFF = timedelta(seconds=30), timedelta(hours=1)
 
 
@@ -263,7 +262,11 @@ class _Sync:
         """A user's request to replace it counts once, but outlasts an outage."""
         is_used = KEY_FILE in (self._destination.files_to_repair or ())
         try:
-            check_key_file(self._destination, files)
+            if not check_key_file(self._destination, files):
+                advice = say(
+                    "The panel writes it again as soon as it may make changes."
+                )
+                self._record(key_file_error(advice))
         except Unavailable:
             is_used = False
             raise
@@ -426,7 +429,11 @@ def _open_or_repair(destination: Place) -> RepairableDestination:
     try:
         return open_destination(destination)
     except BackendError as error:
-        if error.code not in _MARKER_CODES or not repair_marker(destination):
+        if error.code not in MARKER_CODES:
+            raise
+        with keep_reporting(error):
+            is_repaired = repair_marker(destination)
+        if not is_repaired:
             raise
     return open_destination(destination)
 

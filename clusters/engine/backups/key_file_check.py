@@ -3,10 +3,13 @@
 A new panel could not open a file under a key that the destination does not hold.
 """
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 
 from clusters.backups.encryption import KeyMatch
 from clusters.backups.repairable_destination import RepairableDestination
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.faulty_files import advise_passphrase
 from clusters.core.backups.key_file import (
     KEY_FILE,
@@ -22,30 +25,46 @@ from clusters.models.key_files import load_key_files, store_found_key_file
 from clusters.models.panel_state import may_make_changes
 
 
-def check_key_file(place: Place, files: RepairableDestination) -> None:
+def check_key_file(place: Place, files: RepairableDestination) -> bool:
     """Write the stored file again if that is safe; raise if it still differs.
 
     A file that may be intact is replaced only after a user has entered the passphrase.
+    Return False if the file is not written only because the panel may make no changes.
     """
     if not place.secrets.identity:
-        return
+        return True
     known = load_key_files(place)
     keys = replace(known, found=(found := files.read_key_file()) or b"")
     is_confirmed = KEY_FILE in (place.files_to_repair or ()) and found == known.found
     if (differing := keys.found if keys.is_replaced else b"") != known.found:
         store_found_key_file(place, differing)
     if not keys.is_faulty:
-        return
-    used = set(files.match_keys())
+        return True
+    with keep_reporting(key_file_error()):
+        used = set(files.match_keys())
     # Where the panel's own copies are, a missing or broken file serves nobody.
     if KeyMatch.OTHER in used and (keys.is_replaced or KeyMatch.OWN not in used):
         raise _other_key_error(is_mixed=KeyMatch.OWN in used)
     if not keys.has_copy or (keys.is_replaced and not is_confirmed):
         raise key_file_error(advise_passphrase(keys, place.name))
-    epochs.read_destination_epoch(place, files)
-    if may_make_changes():
+    with keep_reporting(key_file_error()):
+        epochs.read_destination_epoch(place, files)
+        if not may_make_changes():
+            return False
         files.replace_key_file(keys.stored, found)
-        store_found_key_file(place, b"")
+    store_found_key_file(place, b"")
+    return True
+
+
+@contextmanager
+def keep_reporting(fault: BackendError) -> Iterator[None]:
+    """Report a failed repair as the fault itself, which it would otherwise hide."""
+    try:
+        yield
+    except BackendError as cause:
+        failed = say("The panel could not repair this, and keeps trying.")
+        advice = join_sentences(failed, cause.text, cause.advice)
+        raise type(cause)(fault.text, code=fault.code, advice=advice) from cause
 
 
 def _other_key_error(*, is_mixed: bool) -> BackendError:

@@ -9,7 +9,7 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.prompts import read_confirmation
+from clusters.management.prompts import add_accept, read_confirmation
 
 
 class Command(PanelCommand):
@@ -22,13 +22,16 @@ class Command(PanelCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))
         parser.add_argument("--confirm", metavar="NAME", help=_("the name again"))
+        add_accept(parser)
 
     def run(self, args: Namespace) -> ExitCode:
         destination = queries.destination_row(args.name)
         confirm = read_confirmation(
             self, args, destination.name, _("Type %s to remove it: ")
         )
-        actions.remove_destination(self.actor, destination.name, confirm=confirm)
+        actions.remove_destination(
+            self.actor, destination.name, confirm=confirm, accept=args.accept
+        )
         if args.json:
             self.print_json(asdict(destination))
         else:

@@ -7,14 +7,15 @@ from datetime import UTC, datetime
 
 from django.db.models import Count, Max, Q, Sum
 
-from clusters.core.backups.key_file import KEY_FILE_DIFFERS, KEY_FILE_IN_USE
+from clusters.core.alerts.conditions import join_sentences
+from clusters.core.backups.key_file import KEY_FILE_IN_USE, KeyState
 from clusters.core.backups.sas_tokens import sas_expiry
 from clusters.core.errors import NotFoundError, Problem, advisory_problem
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Host, KeyCopy, Place, PlaceCopy, Snapshot
 from clusters.models.audit import AuditEntry, Outcome
-from clusters.models.change_log import load_window
+from clusters.models.change_log import SegmentCopy, load_window
 from clusters.models.damaged_copies import load_damaged_copies
 from clusters.models.machines import machine_key
 from clusters.queries.texts import translate, translate_stored
@@ -143,28 +144,98 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
     return foreign, *found
 
 
-def removal_warnings(destination: Place) -> Iterator[Problem]:
-    """Yield what the panel would lose with the destination."""
+def removal_warnings(
+    destination: Place, key: KeyState | None = None
+) -> Iterator[Problem]:
+    """Yield what the panel would lose with the destination.
+
+    Without a `key` from a new check, judge by the last sync.
+    """
     copies = PlaceCopy.objects.usable()
     remote = Snapshot.objects.fetchable().filter(deleted_at=None)
     only_here = remote.exclude(
         pk__in=copies.exclude(place=destination).values("snapshot")
     )
-    if count := only_here.count():
+    count, key = only_here.count(), key or _recall_key_state(destination)
+    key_loss = _describe_key_loss(destination, key, has_only_copies=bool(count))
+    if count:
         text = say(
             "Snapshots that only {name} has: {count}. The panel cannot restore them "
             "until you add the destination again.",
             name=destination.name,
             count=count,
         )
+        if key_loss:
+            text = say(
+                "Snapshots that only {name} has: {count}. Without the key, they are "
+                "lost.",
+                name=destination.name,
+                count=count,
+            )
         yield advisory_problem("accept", "only_copies", text)
-    if destination.code in {KEY_FILE_DIFFERS, KEY_FILE_IN_USE}:
+    if key_loss:
+        yield Problem(field="accept", code="only_key", text=key_loss, can_accept=True)
+    elif _is_untested(destination) and key is KeyState.SAFE:
         text = say(
-            "The destination's key file is not the panel's. Removing it also deletes "
-            "the panel's key, without which the copies that this panel wrote cannot be "
-            "read."
+            "The key file of {name} was not tested with the passphrase. If it is "
+            "damaged, the removal deletes the only key. To test it, run a repair "
+            "(etcdpanel destination repair {name} --passphrase-file FILE).",
+            name=destination.name,
         )
         yield advisory_problem("accept", "only_key", text)
+
+
+def _is_untested(destination: Place) -> bool:
+    """An earlier release stored the key file without decrypting it."""
+    is_untested = destination.is_encrypted and not destination.is_key_file_tested
+    return is_untested and _has_known_copies(destination)
+
+
+def _has_known_copies(destination: Place) -> bool:
+    known = (PlaceCopy.objects.usable(), SegmentCopy.objects.usable(), KeyCopy.objects)
+    return any(rows.filter(place=destination).exists() for rows in known)
+
+
+def _recall_key_state(destination: Place) -> KeyState:
+    # With these errors, the sync has read the key file.
+    is_read = destination.code in {"", "place_full", "snapshot_damaged"}
+    is_safe = is_read or destination.code.startswith("copy_")
+    if is_safe or not destination.is_encrypted:
+        return KeyState.SAFE
+    is_needed = destination.code == KEY_FILE_IN_USE
+    return KeyState.ONLY_HERE if is_needed else KeyState.UNCONFIRMED
+
+
+def _describe_key_loss(
+    destination: Place, key: KeyState, *, has_only_copies: bool
+) -> Text | None:
+    if key is KeyState.ONLY_HERE:
+        loss = say(
+            "{name} has copies that need the panel's key, but its key file is missing "
+            "or is not the panel's. The removal deletes that key. Unless you have its "
+            "file elsewhere, nobody can read these copies again, even with the "
+            "passphrase.",
+            name=destination.name,
+        )
+        advice = say(
+            "To keep them, repair the destination first (etcdpanel destination repair "
+            "{name}).",
+            name=destination.name,
+        )
+        if destination.code == KEY_FILE_IN_USE:
+            advice = say("Keep the destination until you no longer need them.")
+        return join_sentences(loss, advice)
+    if key is KeyState.SAFE or (key is KeyState.UNUSED and not has_only_copies):
+        return None
+    if not _has_known_copies(destination):
+        return None
+    return say(
+        "The panel cannot confirm that {name} still has its key file. If that file is "
+        "lost, the removal deletes the only key, and nobody can read the copies again, "
+        "even with the passphrase. If you need them, make the destination usable "
+        "first.",
+        name=destination.name,
+    )
 
 
 def find_destination(name: str) -> Place:

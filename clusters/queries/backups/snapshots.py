@@ -19,6 +19,7 @@ from django.db.models import (
 from django.utils import timezone
 
 from clusters.core.advice.backups import is_verification_old
+from clusters.core.backups.key_file import UNOPENABLE_CODES
 from clusters.core.backups.manifest import (
     Manifest,
     describe_agreement,
@@ -94,10 +95,13 @@ class SnapshotRow:
     # The `places` whose copy is damaged or missing.
     damaged_places: tuple[str, ...] = ()
     availability: str = Availability.HERE.value
+    # The `places` that a new panel cannot open, as without their key file.
+    unopenable_places: tuple[str, ...] = ()
 
     @property
     def intact_places(self) -> list[str]:
-        return [name for name in self.places if name not in self.damaged_places]
+        faulty = (*self.damaged_places, *self.unopenable_places)
+        return [name for name in self.places if name not in faulty]
 
     @property
     def keys_told(self) -> str:
@@ -242,6 +246,7 @@ def source_row(cluster: Cluster, row: Snapshot) -> SnapshotRow:
         uploaded=False,
         is_external=False,
         places=(),
+        unopenable_places=(),
     )
 
 
@@ -362,4 +367,7 @@ def _row(
         is_coming=is_coming(row),
         places=tuple(copy.place.name for copy in copies),
         damaged_places=tuple(copy.place.name for copy in copies if not copy.is_usable),
+        unopenable_places=tuple(
+            copy.place.name for copy in copies if copy.place.code in UNOPENABLE_CODES
+        ),
     )

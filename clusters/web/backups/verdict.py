@@ -59,6 +59,9 @@ def _judge_copies(backup: SnapshotRow) -> Part:
     if names := [name for name in backup.intact_places if name in off_site]:
         text = _("copied to %(names)s") % {"names": ", ".join(names)}
         return Part(text, reverse("places"))
+    if unopenable := ", ".join(backup.unopenable_places):
+        text = _("a new panel cannot open %(places)s") % {"places": unopenable}
+        return Part(text, reverse("places"), is_missing=True)
     cure = "" if off_site else reverse("place_new")
     return Part(_("not copied off-site"), reverse("places"), is_missing=True, cure=cure)
 

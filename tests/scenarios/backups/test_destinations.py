@@ -4,8 +4,12 @@ passphrase.
 
 from contextlib import contextmanager
 
+import obstore
+
+from clusters.backups.object_stores import open_bucket_store
+from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from tests.continuous_writer import ContinuousWriter
-from tests.s3 import BUCKET, KEY, s3_server
+from tests.s3 import BUCKET, KEY, bucket_at, s3_server
 from tests.scenarios.backups.test_restore import keys
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.conftest import driven_panel
@@ -81,6 +85,38 @@ def test_a_new_panel_restores_from_the_copies_of_the_old_one(
             )
             assert keys(fresh, other) == before
             fresh.succeeded(fresh.delete(other))
+
+
+def test_the_key_outlasts_an_expiry_rule_and_a_removal(discovery_panel, name, tmp_path):
+    driven, path = discovery_panel.driven, "/destinations/offsite/"
+    body = discovery_panel.body("static", "local", name, version=version("3.7"), size=1)
+    submit_and_wait(driven, "POST", "/clusters/", {**body, "accept": ["size_one"]})
+    with s3_server(tmp_path) as url:
+        bucket = open_bucket_store(
+            bucket_at(url, "etcd"), KEY, checksums=True, for_uploads=False
+        )
+        add_destination(driven, url)
+        try:
+            submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
+            snapshot = driven.get(f"/clusters/{name}/snapshots/")["results"][0]
+            until(lambda: _destinations_of(driven, snapshot))
+            key_file = bytes(obstore.get(bucket, KEY_FILE).bytes())
+            obstore.delete(bucket, [MARKER_FILE, KEY_FILE])
+            driven.ask("POST", f"{path}check/")
+            until(
+                lambda: KEY_FILE in {f["path"] for f in obstore.list(bucket).collect()}
+            )
+            until(lambda: driven.get(path)["usable"])
+            obstore.delete(bucket, [MARKER_FILE, KEY_FILE])
+        finally:
+            removal = driven.ask("DELETE", f"{path}?confirm=offsite")
+        assert removal[0] == 204, removal
+        assert bytes(obstore.get(bucket, KEY_FILE).bytes()) == key_file
+        with another_panel(tmp_path / "new") as fresh:
+            add_destination(fresh, url)
+            until(lambda: snapshot["id"] in _ids(fresh))
+            fresh.ask("POST", f"/snapshots/{snapshot['id']}/fetch/")
+            until(lambda: fresh.get(f"/snapshots/{snapshot['id']}/")["is_here"])
 
 
 def _destinations_of(driven, snapshot):
