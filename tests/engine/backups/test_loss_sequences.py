@@ -197,7 +197,7 @@ class LossStory(RecordedStory):
         except SpecError as error:
             (problem,) = error.problems
             if problem.code == "time_ambiguous":
-                self._check_ambiguity(str(problem.text), right, subject)
+                self._check_ambiguity(str(problem.text), at, right, subject)
             else:
                 assert not required, f"{subject}: {problem.text}"
             return
@@ -208,14 +208,14 @@ class LossStory(RecordedStory):
         data = self._await(partial(self._read_data, point))
         assert data == self.history.get_data(point.revision), subject
 
-    def _check_ambiguity(self, text, right, subject):
+    def _check_ambiguity(self, text, asked, right, subject):
         named = re.findall(r"has revision (\d+), of (.{19}) UTC", text)
         revisions = {int(revision) for revision, _ in named}
         assert len(revisions) > 1, f"{subject}: {text}"
         assert revisions <= right, f"{subject}: {text}"
         for revision, when in named:
             at = datetime.fromisoformat(f"{when}Z").timestamp()
-            dates = self.history.get_dates(int(revision))
+            dates = self.history.get_dates(int(revision), asked)
             assert at in map(int, dates), f"{subject}: {text}"
 
     def _read_data(self, point):

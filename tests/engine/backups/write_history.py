@@ -53,7 +53,7 @@ class WriteHistory:
         self.now, self.latest, self.elapsed, self.stretch = now, now, 0, 0
         self.writes = {FIRST_REVISION: Write(FIRST_REVISION, now, 0, "")}
         self.pauses, self.reached = [], set()
-        self._snapshots, self._arrivals = {}, {}
+        self._snapshots, self._arrivals, self._stored = {}, {}, set()
 
     @property
     def revision(self):
@@ -84,16 +84,20 @@ class WriteHistory:
         """Return several if the clock showed that time more than once."""
         return [one for one in self.pauses if one.since < at < one.until]
 
-    def get_dates(self, revision):
-        """Return the time of a write, and those at which a catch-up has seen it."""
+    def get_dates(self, revision, asked):
+        """Return the time of a write, and those at which a catch-up has seen it.
+
+        A write from before the stored log can only be dated by the time `asked` for.
+        """
         arrivals = (pair for own in self._arrivals.values() for pair in own)
-        return {self.writes[revision].at, *(at for n, at in arrivals if n == revision)}
+        dates = {self.writes[revision].at, *(at for n, at in arrivals if n == revision)}
+        return dates if revision in self._stored else {*dates, asked}
 
     def look_at(self, folder):
         """Add the pauses with a snapshot before them, and all writes up to the next."""
         stored = Destination(folder)
         arrived, ends = self._read_log(stored)
-        revisions = {revision for revision, _ in arrived}
+        self._stored = {revision for revision, _ in arrived}
         timed = {n for n, at in arrived if self.writes[n].at == at}
 
         def is_timed(revision, pause):
@@ -103,7 +107,7 @@ class WriteHistory:
             if not {f"{key}.db.age", f"{key}.json.age"} <= stored.files.keys():
                 continue
             for one in self.pauses[number:]:
-                if one.revision > start and one.revision not in revisions:
+                if one.revision > start and one.revision not in self._stored:
                     break
                 is_confirmed = ends.get(one.revision, 0) >= one.until
                 has_end = is_timed(one.revision + 1, one) or (
