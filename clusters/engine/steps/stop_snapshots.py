@@ -97,7 +97,9 @@ class SaveAfterStop(StepHandler):
 
 def _find_final_snapshot(job: Job) -> Manifest | None:
     """Return the snapshot that the operation has taken or reused, if it is a delete."""
-    steps = StepRecord.objects.filter(operation=job.operation, kind=StepKind.COPY_FIRST)
+    steps = StepRecord.objects.filter(
+        operation__pk=job.operation, kind=StepKind.COPY_FIRST
+    )
     result = steps.values_list("result", flat=True).first()
     return job.backends.catalog.folder.manifest(result["key"]) if result else None
 

@@ -56,7 +56,7 @@ def _render(
     status: int = 200,
 ) -> HttpResponse:
     preview, uuid = preview_hand_over(name), queries.cluster_uuid(name)
-    form.initial |= {"key": uuid4(), "generation": preview.generation, "cluster": uuid}
+    form.initial.update(key=uuid4(), generation=preview.generation, cluster=uuid)
     for problem in (one for one in refused if not one.can_accept):
         form.add_error("confirm", translate(problem.text))
     context = {
