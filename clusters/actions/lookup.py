@@ -4,7 +4,7 @@ from clusters.core.errors import ConflictError, NotFoundError, PanelError
 from clusters.core.health import lost_keys, stopped, unknown_cas
 from clusters.core.health.status import ClusterState
 from clusters.core.keyspace.errors import CLUSTER_UNAVAILABLE
-from clusters.core.members import outdated
+from clusters.core.members import outdated, split
 from clusters.core.text import say
 from clusters.models import Cluster, Observation
 from clusters.models.authorities import are_keys_lost
@@ -35,6 +35,7 @@ def require_current_definition(cluster: Cluster, kind: str) -> None:
     """
     if not cluster.is_managed:
         require_permitted(cluster.name, kind)
+    require_unsplit(cluster, kind)
     found = Observation.outdated(cluster)
     if found is not None and found.blocks(kind):
         raise ConflictError(outdated.CAUSE, code=outdated.CODE, advice=outdated.ADVICE)
@@ -44,6 +45,12 @@ def require_current_definition(cluster: Cluster, kind: str) -> None:
     if cluster.tls and Observation.has_unknown_cas(cluster):
         advice = unknown_cas.choose_advice(is_outdated=found is not None)
         raise ConflictError(unknown_cas.CAUSE, code=unknown_cas.CODE, advice=advice)
+
+
+def require_unsplit(cluster: Cluster, kind: str = "") -> None:
+    """Raise ConflictError if the cluster has split, unless it allows this kind."""
+    if (found := Observation.split(cluster)) and found.blocks(kind):
+        raise ConflictError(found.cause, code=split.CODE, advice=split.ADVICE)
 
 
 def require_started(cluster: Cluster) -> None:

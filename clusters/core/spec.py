@@ -157,6 +157,10 @@ class SafetySnapshot(StrEnum):
     TRY = "try"
 
 
+# The `days` of a volume that may have writes of its own: it does not expire.
+UNCHECKED_VOLUME_DAYS = 36500
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OldData:
     """The volume of a removed member or from before a restore.
@@ -169,6 +173,10 @@ class OldData:
     volume: str
     since: str = ""
     days: int = 1
+
+    @property
+    def expires(self) -> bool:
+        return self.days < UNCHECKED_VOLUME_DAYS
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import NamedTuple, Protocol, cast, runtime_checkable
 
 from clusters.core.errors import BackendError
+from clusters.core.etcd.log_summary import LogSummary
 from clusters.core.hosts.instance_config import InstanceConfig
 from clusters.core.observed import (
     HostFacts,
@@ -300,6 +301,10 @@ class RestoreDriver(Protocol):
 
     def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
         """Return the last WAL entry in an existing volume; None if it has no WAL."""
+        ...
+
+    def summarize_log(self, request: OfflineSnapshotSpec) -> LogSummary | None:
+        """Summarize the WAL in an existing volume, also while its member runs."""
         ...
 
     def rescued(

@@ -9,6 +9,7 @@ from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Endpoint
+from clusters.core.etcd.log_summary import LogSummary
 from clusters.core.hosts.instance_config import InstanceConfig
 from clusters.core.network.paths import Blockage
 from clusters.core.observed import (
@@ -236,6 +237,12 @@ class MemoryDriver:
     def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
         found = self._call("wal_position", request.volume)
         return Position(*found) if found else None
+
+    def summarize_log(self, request: OfflineSnapshotSpec) -> LogSummary | None:
+        if not (found := self._call("summarize_log", request.volume)):
+            return None
+        ids = {"removed": frozenset(found["removed"])}
+        return LogSummary(**found | ids | {"forced_out": dict(found["forced_out"])})
 
     @contextmanager
     def rescued(

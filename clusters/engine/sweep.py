@@ -291,6 +291,7 @@ def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
         is_watched_only
         or lacks_keys
         or Observation.outdated(cluster)
+        or Observation.split(cluster)
         or (spec := cluster.to_spec()).is_stopped
     ):
         return False

@@ -10,7 +10,7 @@ from clusters.core.errors import BackendError
 from clusters.core.etcd.access import MemberAccess, Trust, Tunnel
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.metrics.problems import ScrapeProblem
-from clusters.core.observed import NO_FORWARDING, NO_TUNNEL, MemberReport
+from clusters.core.observed import NO_FORWARDING, NO_TUNNEL, ListedMember, MemberReport
 from clusters.etcd import peers
 from clusters.etcd.auth_detection import probe_auth_enabled
 from clusters.etcd.auth_store import AuthStore, EtcdAuthStore
@@ -65,6 +65,14 @@ class Connection(ABC):
     def are_frozen(self, members: Sequence[str], seconds: float) -> bool:  # noqa: ARG002
         """Return True if no port of these members responds, and False if unsure."""
         return False
+
+    def list_local_members(
+        self,
+        member: str,  # noqa: ARG002
+        seconds: float,  # noqa: ARG002
+    ) -> tuple[ListedMember, ...]:
+        """Return the list on a member's peer port, which needs no quorum; or none."""
+        return ()
 
     def check_route(self, member: str) -> None:
         """Raise BackendError if the member needs a tunnel that its host refuses.
@@ -200,6 +208,15 @@ class EtcdConnection(Connection):
     def probe_proxy(self, member: str, timeout: float) -> bool | None:
         address, _, trust = client_arguments(self.access(member))
         return peers.probe_proxy(address, timeout, trust)
+
+    def list_local_members(
+        self, member: str, seconds: float
+    ) -> tuple[ListedMember, ...]:
+        access = self.access(member)
+        if access.peer is None:
+            return ()
+        trust = trust_for(access, access.peer)
+        return query_peer_port(access.peer.dial_address, seconds, trust)[1]
 
     def await_peer_answer(self, member: str, seconds: float) -> bool:
         access = self.access(member)

@@ -15,6 +15,7 @@ from clusters.core.health import unknown_cas
 from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.health.status import MemberStatus
 from clusters.core.members.outdated import OutdatedDefinition
+from clusters.core.members.split import Split
 from clusters.models.cluster import Cluster, Member
 from clusters.models.compiled import compiled_once
 from clusters.models.host import Host
@@ -108,6 +109,13 @@ class Observation(models.Model):
         """Return the differences if the last check found the definition outdated."""
         for facts, _now in _cluster_facts(cluster.pk):
             return OutdatedDefinition.from_facts(facts, cluster.generation)
+        return None
+
+    @classmethod
+    def split(cls, cluster: Cluster) -> Split | None:
+        """Return the sides if the last check found that the cluster has split."""
+        for facts, _now in _cluster_facts(cluster.pk):
+            return Split.from_facts(facts)
         return None
 
     @classmethod

@@ -267,6 +267,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "member_not_lost": _("the member is replaced although its data may be intact"),
     "no_quorum": _("writes may pause"),
     "breaks_quorum": _("the cluster loses its quorum and refuses writes"),
+    "cluster_split": _("the other side's writes are only in a snapshot"),
     "can_return": _("members that still have their data cannot rejoin"),
     "target_has_keys": _("the target's own keys are replaced"),
     "leases_renewed": _("leases that clients still renew expire on the target"),

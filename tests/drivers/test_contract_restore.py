@@ -139,6 +139,22 @@ def test_an_abandoned_temporary_member_is_removed(site, copied, monkeypatch):
         assert not is_left()
 
 
+def test_the_log_of_a_running_member_shows_its_ids_and_last_write(make_site):
+    site = make_site(1)
+    (report,), (member,) = site.build().values(), site.spec.members
+    request = OfflineSnapshotSpec(
+        volume=site.spec.volume(member),
+        labels=site.labels,
+        version=site.spec.version,
+        image=site.host_setup.image,
+    )
+    before = site.driver.summarize_log(request)
+    site.host_setup.write(site.endpoint(member))
+    after = site.driver.summarize_log(request)
+    assert (after.member_id, after.cluster_id) == (report.member_id, report.cluster_id)
+    assert after.last_write > before.last_write
+
+
 def test_offline_snapshot_of_one_member_needs_no_quorum(make_site, tmp_path):
     """The member's own data is not modified, so trying loses nothing."""
     site = make_site(3)

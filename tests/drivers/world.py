@@ -115,6 +115,10 @@ class World:
         """Damage the WAL in the instance's volume, which fails every later start."""
         self._send_control("damage", instance)
 
+    def force_new_cluster(self, instance: str) -> None:
+        """Make the member a cluster of its own, with the data that it has."""
+        self._send_control("force_new_cluster", instance)
+
     def wipe(self, volume: str) -> None:
         """Delete a volume's data but keep the volume."""
         self._send_control("wipe", volume)

@@ -118,6 +118,7 @@ READ_ONLY_STEPS = {
     StepKind.CHECK_PATHS,
     StepKind.CHECK_DISCOVERY,
     StepKind.CHECK_MEMBER,
+    StepKind.CHECK_LISTED,
     StepKind.CHECK_CHANGE,
     StepKind.CHECK_MEMBER_LISTS,
     StepKind.CHECK_SPACE,
@@ -203,6 +204,7 @@ def get_scenario_key(kind):
     """
     groups = (REGISTRY_STEPS, DNS_STEPS, REPLACEMENT_STEPS, REMOVAL_STEPS)
     alone = {StepKind.REMOVE_OLD_DATA, StepKind.AWAIT_MEMBER, StepKind.CHECK_PATHS}
+    kind = StepKind.AWAIT_MEMBER if kind == StepKind.CHECK_LISTED else kind
     own = kind if kind in alone else None
     return own, CHANGE_BY_STEP.get(kind), *(kind in group for group in groups)
 
@@ -371,7 +373,7 @@ class FailpointRuns:
             assert self.finish(operation).state == "succeeded"
             is_last = self.kind == StepKind.RECORD_HAND_OVER
             return _hand_over(name) if is_last else self._change(name)
-        if self.kind == StepKind.AWAIT_MEMBER:
+        if self.kind in {StepKind.AWAIT_MEMBER, StepKind.CHECK_LISTED}:
             assert self.finish(operation).state == "succeeded"
             self.world.remove(f"{name}-etcd2")
             sweep.check_clusters()

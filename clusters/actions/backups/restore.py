@@ -24,6 +24,7 @@ from clusters.actions.lookup import find_cluster, require_current_definition
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.policy import Policy, action
 from clusters.actions.refresh import refresh_observation
+from clusters.actions.stored_definition import store_members_of_split
 from clusters.actions.submission import (
     Actor,
     get_active_operation,
@@ -212,6 +213,10 @@ def recover_cluster(  # noqa: PLR0913 (a released signature)
                     "again."
                 ),
             )
+        if store_members_of_split(name):
+            cluster.refresh_from_db()
+            found = preview_listed_recovery(name, hosts, snapshot)
+            require_accepted(actor, found.problems, accept)
         # Clock skew on a new host must not block a recovery.
         accepted = [*request["accept"], "clock_differs"]
         params = {**build_restore_params(cluster), **found.request, "accept": accepted}

@@ -12,8 +12,8 @@ from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
 from clusters.actions.backups.continuous import keep_continuous_backup
 from clusters.actions.enqueue import enqueue_credentials_test, enqueue_host_checks
-from clusters.actions.members.adoption import store_definition
 from clusters.actions.policy import Policy, action
+from clusters.actions.stored_definition import store_definition
 from clusters.actions.submission import (
     AccessLevel,
     Actor,

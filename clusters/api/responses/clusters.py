@@ -55,7 +55,7 @@ class VerdictAnswer(Answer):
         "healthy, degraded, no_quorum, unreachable, creating, deleting or unknown."
     )
     code = described(
-        "The main problem apart from members that are down: corrupt, "
+        "The main problem apart from members that are down: cluster_split, corrupt, "
         "definition_outdated, data_removed, data_anew, no_space, other_id, stranger, "
         "partition, quota_exceeded, quota_near, auth_on or host_unreachable; otherwise "
         "empty. For an external cluster, also why no endpoint is usable."

@@ -11,9 +11,14 @@ from clusters.core.health.summary import HealthSummary, MemberHealth, find_renum
 from clusters.core.text import NOTHING, Text, say
 
 _MAX_NAMES = 3
-_ALWAYS_FIRST = {IssueCode.FOREIGN_PROCESS, IssueCode.DEFINITION_OUTDATED}
+_ALWAYS_FIRST = {
+    IssueCode.FOREIGN_PROCESS,
+    IssueCode.SPLIT,
+    IssueCode.DEFINITION_OUTDATED,
+}
 _FIX_SPACE = say("Fix the space shortage")
 _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
+    IssueCode.SPLIT: (say("The cluster has split"), say("Recover the cluster")),
     IssueCode.DEFINITION_OUTDATED: (
         say("The configuration is outdated"),
         say("Adopt the running members"),
@@ -125,7 +130,7 @@ def _issue_brief(summary: HealthSummary, issues: Sequence[HealthIssue]) -> Healt
     """Describe the most severe issue.
 
     Without a quorum the down members take precedence, unless a foreign process holds a
-    port or the definition is outdated.
+    port or the definition does not match the members.
     """
     first = next((one for one in issues if one.is_threat), None)
     if first is None:

@@ -107,6 +107,8 @@ class ClusterHealthFacts(TypedDict, total=False):
     drift: list[Serialized]
     by_hand: ManualChanges
     outdated: Serialized | None
+    split: Serialized | None
+    unlisted: dict[str, bool | None]  # whether data has writes of its own, by its state
     disk_room: int | None  # the least free disk space for one member
     instances: int  # a checksum
     no_restart: list[str]  # members without a restart policy

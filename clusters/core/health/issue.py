@@ -10,6 +10,7 @@ from clusters.core.text import NOTHING, Text
 class IssueCode(StrEnum):
     """Machine-readable issue codes, most severe first."""
 
+    SPLIT = "cluster_split"
     DEFINITION_OUTDATED = "definition_outdated"
     CORRUPT = "corrupt"
     DIFFERS = "differs"

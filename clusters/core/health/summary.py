@@ -9,9 +9,7 @@ from dataclasses import dataclass
 from functools import reduce
 
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.etcd.tls_failure import TlsFailure
 from clusters.core.etcd.topology import quorum
-from clusters.core.health.absence import is_absent
 from clusters.core.health.addresses import ADDRESS_CHANGED, changed_address_advice
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.issue import HealthIssue, IssueCode
@@ -36,8 +34,9 @@ from clusters.core.health.status import (
 from clusters.core.text import NOTHING, Text, quote, say, say_count
 
 _SERVING = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
+_OTHER_MEMBERSHIP = {IssueCode.SPLIT, IssueCode.DEFINITION_OUTDATED}
 _FROM_THE_DEFINITION = {
-    IssueCode.DEFINITION_OUTDATED,
+    *_OTHER_MEMBERSHIP,
     IssueCode.OTHER_ID,
     IssueCode.FOREIGN_PROCESS,
     IssueCode.DATA_RESET,
@@ -56,8 +55,6 @@ _STATUS_LABELS: Mapping[MemberStatus, Text] = {
     MemberStatus.CRASH_LOOP: say("keeps crashing"),
     MemberStatus.LOST: say("its data is gone"),
 }
-# A handshake in which the member presents no certificate is only "unavailable".
-_HANDSHAKE_ERRORS = frozenset({*TlsFailure, "unavailable"})
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -126,25 +123,32 @@ def summarize_health(
     *,
     restarts: bool = True,
     is_published: bool = False,
+    others_serve: bool = False,
+    listed_voters: int = 0,
 ) -> HealthSummary:
     """Summarize a cluster's health.
 
     `restarts` is whether automatic repair is on. The members of a cluster that
     `is_published` run on machines of their own, from which the panel can be cut off.
+    `others_serve` means that members serve which the definition lacks. `listed_voters`
+    is their number in etcd's member list, if a member has shown it.
     """
     if not members or all(m.status == MemberStatus.UNKNOWN for m in members):
         return HealthSummary(state=ClusterState.UNKNOWN, what=say("Not checked yet."))
-    if is_published and all(member.may_be_serving for member in members):
+    is_cut_off = is_published and all(member.may_be_serving for member in members)
+    if is_cut_off and not others_serve:
         return _cut_off_summary(members, issues)
     state, what = _quorum_state(members)
     down = [member for member in members if not member.serves]
     why = _describe_down_members(down)
-    do = _recovery_advice(members, down, restarts=restarts)
+    do = _recovery_advice(
+        members, down, listed_voters or len(members), restarts=restarts
+    )
     first = next((issue for issue in issues if issue.is_threat), None)
-    if first is not None and first.code == IssueCode.DEFINITION_OUTDATED:
+    if first is not None and first.code in _OTHER_MEMBERSHIP:
         # Counts and advice that follow from the definition would mislead.
         return HealthSummary(
-            state=ClusterState.DEGRADED if state in _SERVING else state,
+            state=ClusterState.DEGRADED if others_serve or state in _SERVING else state,
             what=first.what,
             do=first.do,
             code=first.code.value,
@@ -204,13 +208,7 @@ def _may_have_quorum(members: Sequence[MemberHealth]) -> bool:
 
 def _has_quorum(members: Sequence[MemberHealth]) -> bool:
     """Return whether a quorum serves, which one linearizable read proves."""
-    # A member that fails the panel's TLS handshake may still be connected to its peers.
-    running = (m for m in members if not is_absent(m.status, m.cause))
-    shut_out = sum(
-        m.error in _HANDSHAKE_ERRORS and not m.may_be_serving for m in running
-    )
-    possible = shut_out + sum(m.serves or m.may_be_serving for m in members)
-    return possible >= quorum(len(members)) and any(m.serves for m in members)
+    return any(member.serves for member in members)
 
 
 def _quorum_state(members: Sequence[MemberHealth]) -> tuple[ClusterState, Text]:
@@ -289,7 +287,11 @@ def _status_label(member: MemberHealth) -> Text:
 
 
 def _recovery_advice(
-    members: Sequence[MemberHealth], down: Sequence[MemberHealth], *, restarts: bool
+    members: Sequence[MemberHealth],
+    down: Sequence[MemberHealth],
+    voters: int,
+    *,
+    restarts: bool,
 ) -> Text:
     """Return advice that promises only what the panel will actually do."""
     statuses = {member.status for member in down if not member.is_port_taken}
@@ -321,7 +323,7 @@ def _recovery_advice(
     has_quorum = _may_have_quorum(members) or _has_quorum(members)
     if has_quorum or (is_out_of_reach and not serving):
         return advice
-    return join_sentences(_describe_blocked_writes(quorum(len(members))), advice)
+    return join_sentences(_describe_blocked_writes(quorum(voters)), advice)
 
 
 def _replacement_advice(

@@ -5,8 +5,9 @@ cluster that changed after the backup. A user replaces it with the one derived h
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from typing import Self
 
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.images import full_reference, image_version
@@ -24,6 +25,7 @@ from clusters.core.plan.replace import next_volume
 from clusters.core.spec import (
     ANY_ADDRESS,
     LOOPBACK,
+    UNCHECKED_VOLUME_DAYS,
     BootstrapMode,
     ClusterSpec,
     MemberSpec,
@@ -68,12 +70,14 @@ class FoundVolume:
 class FoundResources:
     """Members and volumes of one cluster found on its hosts.
 
-    `repositories` maps each host to its image repository.
+    `repositories` maps each host to its image repository. `unchecked` has the volumes
+    of former members that could not be compared with the cluster's data.
     """
 
     members: Mapping[str, FoundMember]
     volumes: tuple[FoundVolume, ...] = ()
     repositories: Mapping[str, str] = field(default_factory=dict)
+    unchecked: frozenset[str] = frozenset()
 
     @property
     def reports(self) -> list[MemberReport]:
@@ -90,6 +94,19 @@ class FoundResources:
         """Return etcd's member list; empty without a quorum."""
         return next((r.members for r in self.reports if r.serves and r.members), ())
 
+    def without(self, names: Collection[str]) -> Self:
+        """Leave out the instances of these members."""
+        members = {n: one for n, one in self.members.items() if n not in names}
+        return replace(self, members=members)
+
+    def without_member_lists(self) -> Self:
+        """Drop what etcd says about membership, so that no member has left."""
+        members = {
+            name: replace(one, report=one.report and replace(one.report, members=()))
+            for name, one in self.members.items()
+        }
+        return replace(self, members=members)
+
     def candidates(self, member: str) -> list[FoundVolume]:
         """Return unrecorded volumes that may belong to a member with no instance."""
         if member in self.members:
@@ -103,11 +120,18 @@ def member_of_volume(cluster: str, volume: str) -> str:
     return match[1] if match else ""
 
 
+def find_unlisted(
+    spec: ClusterSpec, listed: Collection[ListedMember]
+) -> list[MemberSpec]:
+    """Return the voters that a member list lacks; none if the list is empty."""
+    return [m for m in spec.voters if listed and _listed(spec, m, listed) is None]
+
+
 def has_left(spec: ClusterSpec, member: MemberSpec, found: FoundResources) -> bool:
     """Return whether a member has no instance and is not in etcd's member list."""
     if member.role == Role.PROXY or member.name in found.members:
         return False
-    return bool(found.listed) and _listed(spec, member, found) is None
+    return bool(found.listed) and _listed(spec, member, found.listed) is None
 
 
 def derive_running_spec(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
@@ -331,7 +355,7 @@ def _without_instance(
 def _with_identity(
     spec: ClusterSpec, member: MemberSpec, found: FoundResources
 ) -> MemberSpec:
-    listed = _listed(spec, member, found)
+    listed = _listed(spec, member, found.listed)
     if listed is None:
         return member
     member = replace(member, etcd_id=as_hex(listed.id))
@@ -346,10 +370,10 @@ def _with_identity(
 
 
 def _listed(
-    spec: ClusterSpec, member: MemberSpec, found: FoundResources
+    spec: ClusterSpec, member: MemberSpec, listed: Collection[ListedMember]
 ) -> ListedMember | None:
     url = spec.peer_url(member)
-    same = (m for m in found.listed if url in m.peer_urls or m.name == member.name)
+    same = (m for m in listed if url in m.peer_urls or m.name == member.name)
     return next(same, None)
 
 
@@ -370,8 +394,15 @@ def _unused_volumes(
         **{(m.host, before.volume(m)): m.name for m in before.members},
         **{(v.host, v.name): v.member for v in found.volumes if not v.is_recorded},
     }
+    kept = {old.volume for old in before.old_data if not old.expires}
+    days = dict.fromkeys(kept | found.unchecked, UNCHECKED_VOLUME_DAYS)
     return tuple(
-        OldData(member=member, host=host, volume=volume, days=UNUSED_VOLUME_DAYS)
+        OldData(
+            member=member,
+            host=host,
+            volume=volume,
+            days=days.get(volume, UNUSED_VOLUME_DAYS),
+        )
         for (host, volume), member in sorted(owners.items())
         if (host, volume) not in protected
     )

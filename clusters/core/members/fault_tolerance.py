@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import Collection, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from clusters.core.etcd.topology import failures_left, quorum
 from clusters.core.plan import Plan, StepKind
@@ -94,7 +94,8 @@ def _quorum_states(
     voters = {m.name for m in current.peers if m.counts and not m.waits_to_join}
     alive = voters.intersection(serving)
     last = _quorum_state(voters, alive, hosts)
-    yield last
+    # A read that succeeds proves a quorum, whichever members form it.
+    yield replace(last, has_quorum=bool(alive))
     # Voters that only lack a quorum serve again once a restart has restored it.
     is_restoring = bool(target.absent) and not last.has_quorum
     waiting = voters.difference(target.absent) if is_restoring else set()

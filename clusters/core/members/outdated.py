@@ -114,11 +114,20 @@ def describe_differences(
 
 
 def describe_unused_volumes(running: ClusterSpec) -> Iterator[Text]:
-    if running.old_data:
+    kept = [old for old in running.old_data if not old.expires]
+    for old in kept:
+        yield say(
+            "The panel could not check whether {name} has writes that the cluster "
+            "lacks. Its volume {volume} on {host} stays until the cluster is deleted.",
+            name=old.member,
+            volume=old.volume,
+            host=old.host,
+        )
+    if expiring := [old for old in running.old_data if old.expires]:
         yield say(
             "Unused volumes are deleted {days} days after the adoption: {names}.",
             days=UNUSED_VOLUME_DAYS,
-            names=", ".join(old.volume for old in running.old_data),
+            names=", ".join(old.volume for old in expiring),
         )
 
 

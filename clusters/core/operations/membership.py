@@ -91,6 +91,7 @@ _MEMBER_STEPS: Mapping[str, Milestone] = {
 _OTHER_MEMBER_STEPS = frozenset(
     {
         StepKind.AWAIT_PROXY,
+        StepKind.CHECK_LISTED,
         StepKind.CHECK_MEMBER,
         StepKind.CREATE_FOR_RAFT_SNAPSHOT,
         StepKind.CREATE_MEMBER,

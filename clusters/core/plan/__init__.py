@@ -20,6 +20,7 @@ class StepKind(StrEnum):
     CHECK_DISCOVERY = "check_discovery"
     CHECK_PATHS = "check_paths"
     CHECK_MEMBER = "check_member"
+    CHECK_LISTED = "check_listed"
     CHECK_CHANGE = "check_change"
     CHECK_REMOVAL = "check_removal"
     CHECK_MEMBER_LISTS = "check_member_lists"

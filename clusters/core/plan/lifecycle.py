@@ -126,7 +126,8 @@ def plan_repair(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
     If most voters are permanently lost, no member can serve, so none is awaited. A user
     can then recover the cluster from the running ones. No member's steps depend on
-    another's, except that running members are recreated last, one at a time.
+    another's, except that running members are recreated last, one at a time, and that
+    a missing instance waits until the others have been asked for the member list.
     """
     outdated = recreatable_members(spec, observed)
     hosts = dict.fromkeys(
@@ -352,13 +353,31 @@ def _member_repairs(
     """Yield the steps of each member that can be repaired regardless of the others."""
     is_awaited = can_have_quorum(spec, observed)
     for member in restartable_members(spec, observed):
-        yield _restart_steps(spec, member, observed, is_awaited=is_awaited)
+        yield (
+            *_listed_check_steps(spec, member, observed),
+            *_restart_steps(spec, member, observed, is_awaited=is_awaited),
+        )
     for member in joining_members(spec, observed):
         yield promotion_steps(spec, member)
     cause = say("it would not start after a reboot")
     for member in find_members_without_restart(spec, observed):
         if member not in recreatable_members(spec, observed):
             yield [member_step(member, StepKind.SET_RESTART_POLICY, cause)]
+
+
+def _listed_check_steps(
+    spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
+) -> Iterator[Step]:
+    """Check a voter without an instance: a newer database may have removed it."""
+    present = [
+        voter
+        for voter in spec.voters
+        if (host := observed.hosts.get(voter.host)) is not None
+        and spec.instance(voter) in host.instances
+    ]
+    if present and member.role == Role.VOTER and member not in present:
+        cause = say("a removed member must not be recreated")
+        yield member_step(member, StepKind.CHECK_LISTED, cause)
 
 
 def _recreate_steps(

@@ -79,6 +79,9 @@ STEPS: dict[str, StepRules] = {
     StepKind.CHECK_MEMBER: StepRules(
         say("Check that {name} can be replaced"), _CHECKS, is_preparation=True
     ),
+    StepKind.CHECK_LISTED: StepRules(
+        say("Check that {name} is still a member"), _CHECKS, is_preparation=True
+    ),
     StepKind.CHECK_CHANGE: StepRules(
         say("Check {name} and the hosts"), _CHECKS, is_preparation=True
     ),

@@ -134,10 +134,7 @@ def _candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
         yield RecommendedAction(
             offer=ActionKind.NOTHING, words=say("Restore the previous secret key")
         )
-    if situation.is_outdated or situation.code == IssueCode.DEFINITION_OUTDATED:
-        yield RecommendedAction(
-            offer=ActionKind.ADOPT, words=say("Review the differences")
-        )
+    yield from _for_other_membership(situation)
     if situation.unfinished == "delete":
         does = say("Removes the cluster's remaining resources and their data.")
         yield RecommendedAction(
@@ -155,6 +152,22 @@ def _candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
     yield from members
     if situation.commands:
         yield _type_commands(situation)
+
+
+def _for_other_membership(situation: ClusterSituation) -> Iterator[RecommendedAction]:
+    if situation.code == IssueCode.SPLIT:
+        yield RecommendedAction(
+            offer=ActionKind.RECOVER,
+            words=say("Recover the cluster"),
+            does=say(
+                "Saves the data of each side, and recreates all members from one."
+            ),
+        )
+        yield RecommendedAction(offer=ActionKind.HOSTS, words=say("Check the hosts"))
+    if situation.is_outdated or situation.code == IssueCode.DEFINITION_OUTDATED:
+        yield RecommendedAction(
+            offer=ActionKind.ADOPT, words=say("Review the differences")
+        )
 
 
 def _for_stopped_cluster(situation: ClusterSituation) -> Iterator[RecommendedAction]:

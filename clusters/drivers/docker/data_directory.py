@@ -24,8 +24,10 @@ from clusters.etcd import wal
 _CHUNK_SIZE = 1024**2
 
 
-def wal_position(client: Client, container: str) -> wal.Position | None:
-    """Return the position of the last WAL entry, or None if there is no WAL.
+def read_wal(
+    client: Client, container: str, read: wal.SegmentReader[wal.Result]
+) -> wal.Result | None:
+    """Evaluate the newest WAL segment; return None if there is no WAL.
 
     The API cannot list directories, so all segments are read to find the newest.
     """
@@ -39,7 +41,7 @@ def wal_position(client: Client, container: str) -> wal.Position | None:
             if file and _segment_name(entry) > newest:
                 newest = _segment_name(entry)
                 _overwrite(segment, file)
-        return wal.last_position(newest, segment) if newest else None
+        return read(newest, segment) if newest else None
 
 
 def copy_committed(client: Client, source: str, target: str, stop: StopCheck) -> None:

@@ -12,6 +12,7 @@ from typing import Any
 import docker.errors
 
 from clusters.core.backups.revisions import FIRST_ETCDUTL
+from clusters.core.etcd.log_summary import LogSummary
 from clusters.core.etcd.releases import known_version
 from clusters.core.health.diagnosis import LINES_TO_READ
 from clusters.core.hosts.container import DATA_DIR
@@ -43,6 +44,7 @@ from clusters.drivers.restore_support import (
 )
 from clusters.drivers.temporary_tls import create_temporary_tls
 from clusters.etcd import wal
+from clusters.etcd.wal_summary import summarize_log
 
 _POLL_SECONDS = 0.1
 
@@ -106,6 +108,14 @@ class RestoreMixin(DockerInspector):
             _remove(client, f"{volume}-member", volume)
 
     def wal_position(self, request: OfflineSnapshotSpec) -> wal.Position | None:
+        return self._read_wal(request, wal.last_position)
+
+    def summarize_log(self, request: OfflineSnapshotSpec) -> LogSummary | None:
+        return self._read_wal(request, summarize_log)
+
+    def _read_wal(
+        self, request: OfflineSnapshotSpec, read: wal.SegmentReader[wal.Result]
+    ) -> wal.Result | None:
         copy = f"{request.volume}-rescue"
         names = _offline_container_names(copy)
         with self._engine.use_client() as client:
@@ -116,7 +126,7 @@ class RestoreMixin(DockerInspector):
                 names[0],
             )
             try:
-                return data_directory.wal_position(client, holder)
+                return data_directory.read_wal(client, holder, read)
             finally:
                 _remove(client, holder)
 

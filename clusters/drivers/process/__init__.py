@@ -16,6 +16,7 @@ from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.images import image_version
+from clusters.core.etcd.log_summary import LogSummary
 from clusters.core.etcd.releases import Version
 from clusters.core.health.diagnosis import LINES_TO_READ
 from clusters.core.health.lost_data import REPLACE_ADVICE
@@ -73,7 +74,8 @@ from clusters.drivers.restore_support import (
     copy_start_error,
     verification_failed_error,
 )
-from clusters.etcd.wal import Position
+from clusters.etcd.wal import Position, last_position
+from clusters.etcd.wal_summary import summarize_log
 from clusters.loopback import get_loopback_id
 
 # No ETCD_ settings or LISTEN_ variables: etcd rejects a variable that a flag shadows.
@@ -276,10 +278,14 @@ class ProcessDriver:
             restore.remove_temporary_member(folder)
 
     def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
+        data = self._volumes.path(request.volume) / DATA_FOLDER
         with translate_os_errors(self._root):
-            return data_directory.wal_position(
-                self._volumes.path(request.volume) / DATA_FOLDER
-            )
+            return data_directory.read_wal(data, last_position)
+
+    def summarize_log(self, request: OfflineSnapshotSpec) -> LogSummary | None:
+        data = self._volumes.path(request.volume) / DATA_FOLDER
+        with translate_os_errors(self._root):
+            return data_directory.read_wal(data, summarize_log)
 
     @contextmanager
     def rescued(

@@ -8,12 +8,12 @@ from clusters.drivers.restore_support import wal_errors
 from clusters.etcd import wal
 
 
-def wal_position(data: Path) -> wal.Position | None:
+def read_wal(data: Path, read: wal.SegmentReader[wal.Result]) -> wal.Result | None:
     segment = _newest_segment(data)
     if segment is None:
         return None
     with wal_errors(), segment.open("rb") as file:
-        return wal.last_position(segment.name, file)
+        return read(segment.name, file)
 
 
 def copy_committed(data: Path, copy: Path) -> None:

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path, PurePosixPath
 
 from clusters.core.etcd.images import image_version
+from clusters.core.etcd.log_summary import LogSummary
 from clusters.core.etcd.releases import Version
 from clusters.core.hosts import systemd_layout as layout
 from clusters.core.hosts.instance_config import InstanceConfig
@@ -43,7 +44,8 @@ from clusters.drivers.systemd.ports import find_busy_ports
 from clusters.drivers.systemd.releases import Installed, MachineReleases
 from clusters.drivers.systemd.restore import Restorer
 from clusters.drivers.systemd.shell import RemoteShell
-from clusters.etcd.wal import Position
+from clusters.etcd.wal import Position, last_position
+from clusters.etcd.wal_summary import summarize_log
 
 
 class SystemdDriver(PathProbeMixin):
@@ -218,7 +220,10 @@ class SystemdDriver(PathProbeMixin):
         self.remove_volume(volume)
 
     def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
-        return self._restorer.wal_position(request)
+        return self._restorer.read_wal(request, last_position)
+
+    def summarize_log(self, request: OfflineSnapshotSpec) -> LogSummary | None:
+        return self._restorer.read_wal(request, summarize_log)
 
     @contextmanager
     def rescued(

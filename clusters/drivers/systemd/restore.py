@@ -294,12 +294,14 @@ class Restorer:
         self._shell.run(_TRIAL, values)
         return version
 
-    def wal_position(self, request: OfflineSnapshotSpec) -> wal.Position | None:
+    def read_wal(
+        self, request: OfflineSnapshotSpec, read: wal.SegmentReader[wal.Result]
+    ) -> wal.Result | None:
         with self._newest_segment(request.volume, None) as (output, segment):
             if not output.one("name"):
                 return None
             with segment.open("rb") as file:
-                return wal.last_position(output.one("name"), file)
+                return read(output.one("name"), file)
 
     def download_database(
         self, request: OfflineSnapshotSpec, target: Path, stop: StopCheck

@@ -52,7 +52,6 @@ from clusters.core.health.summary import (
     summarize_health,
 )
 from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.members.outdated import OUTDATED_ISSUE
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     NO_ANSWER,
@@ -83,6 +82,7 @@ from clusters.engine.health.member_diagnosis import (
     diagnose_member_address,
     diagnose_member_data,
 )
+from clusters.engine.health.membership_check import Comparison, check_membership
 from clusters.engine.health.peer_connections import read_active_peers, with_logged_peers
 from clusters.engine.health.pool import deactivate
 from clusters.engine.health.results import CheckResult, CheckStart
@@ -490,19 +490,25 @@ def _build_result(
         ),
         *login,
     )
-    stale = (
-        None
+    membership = (
+        Comparison()
         if check.start.is_quick
-        else outdated_definition.detect_outdated(
-            cluster, spec, observed, verified.reports
+        else check_membership(
+            cluster, spec, observed, verified.reports, check.start.previous
         )
     )
-    found = (OUTDATED_ISSUE, *found) if stale else found
+    found = (*membership.issues, *found)
+    lists = (report.members for report in verified.reports.values())
     space = get_space_usage(spec, verified.reports)
     all_serve = all(member.serves for member in members)
     restarts = all_serve or _restarts_automatically(cluster)
     summary = summarize_health(
-        members, found, restarts=restarts, is_published=spec.is_published
+        members,
+        found,
+        restarts=restarts,
+        is_published=spec.is_published,
+        others_serve=membership.serves and bool(membership.issues),
+        listed_voters=sum(not m.is_learner for m in next(filter(None, lists), ())),
     )
     summary, stop_warnings = account_for_stop(
         summary, spec, check.members, members, observed, check.start.time
@@ -546,9 +552,10 @@ def _build_result(
         "by_hand": _serialize_external_changes(
             find_membership_drift(spec, verified, known)
         ),
-        "outdated": stale.as_json() if stale else None,
+        **membership.as_facts(),
     }
-    if stale and stale.unrecorded:  # not a manual change
+    # A member sync cannot resolve these.
+    if membership.split or (membership.outdated and membership.outdated.unrecorded):
         facts |= {
             "drift": [],
             "by_hand": _serialize_external_changes(MembershipDrift()),

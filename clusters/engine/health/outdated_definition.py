@@ -1,40 +1,31 @@
-"""Detect an outdated definition, and keep operations from acting on it."""
+"""Keep operations from acting on an outdated definition."""
 
 import threading
-import uuid
 from collections.abc import Mapping
-from typing import Any
 
 from django.db import transaction
-from django.db.models import QuerySet
 
-from clusters.core.errors import BackendError
 from clusters.core.etcd.ids import as_hex
-from clusters.core.etcd.tls_failure import TlsFailure
 from clusters.core.health.lost_keys import needs_keys
-from clusters.core.members.adoption import derive_running_spec, has_left
+from clusters.core.members import split
 from clusters.core.members.outdated import (
     ADVICE,
     ALWAYS_ALLOWED,
     CAUSE,
     CODE,
-    OutdatedDefinition,
-    describe_differences,
 )
 from clusters.core.observed import MemberReport, ObservedCluster, RunState
 from clusters.core.outcome import Failed
 from clusters.core.plan import Step, StepKind
-from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.spec import ClusterSpec
 from clusters.core.takeover import records
 from clusters.core.text import Text
 from clusters.engine.health import unknown_cas
-from clusters.engine.health.cluster_id import get_expected_cluster_id
+from clusters.engine.health.membership_check import compare_with_hosts
 from clusters.engine.hosts import provenance
 from clusters.engine.hosts.inventory import Inventory
-from clusters.models import Cluster, Operation, StepRecord
-from clusters.models.compiled import compiled_once
+from clusters.models import Cluster, Observation, Operation
 from clusters.models.operation import OperationKind
-from clusters.models.step import StepState
 from clusters.models.takeovers import find_new_manager
 
 # The time that a create waits for unrelated hosts. Other operations wait until a host
@@ -67,6 +58,14 @@ class UnknownCasError(OutdatedError):
     def __init__(self) -> None:
         super().__init__()
         self.failure = unknown_cas.FAILURE
+
+
+class SplitError(OutdatedError):
+    """The members no longer share one history."""
+
+    def __init__(self, found: split.Split) -> None:
+        super().__init__()
+        self.failure = Failed(code=split.CODE, why=found.cause, advice=split.ADVICE)
 
 
 class TakenOverError(OutdatedError):
@@ -113,7 +112,10 @@ class DefinitionGuard:
         inventory = Inventory(cluster, required, limit)
         inventory.sync_takeover_records()
         self._raise_if_taken_over()
-        if self._is_suspect(inventory):
+        if operation.plan is None:
+            self._raise_if_split(Observation.split(cluster))
+        # The recovery of a split keeps the data of every side.
+        if self._is_suspect(inventory) and "sides" not in operation.request:
             self._raise_if_outdated(inventory)
         if not required:
             self._raise_if_cas_unknown(inventory)
@@ -147,83 +149,20 @@ class DefinitionGuard:
             if observed.id in inventory.unrecorded
         )
 
+    def _raise_if_split(self, found: split.Split | None) -> None:
+        if found and found.blocks(self._operation.kind):
+            raise SplitError(found)
+
     def _raise_if_outdated(self, inventory: Inventory) -> None:
-        outdated = compare_with_hosts(inventory)
-        if outdated or inventory.unrecorded:
+        # Members that the operation itself has removed may still have an instance.
+        is_new = self._operation.plan is None
+        found = compare_with_hosts(inventory, checks_instances=is_new)
+        if found.split:
+            self._raise_if_split(found.split)
+            if not inventory.unrecorded:
+                return
+        if (outdated := found.outdated) or inventory.unrecorded:
             raise OutdatedError(outdated.differences if outdated else ())
-
-
-def compare_with_hosts(inventory: Inventory) -> OutdatedDefinition | None:
-    """Return the differences; None if there are none or a host stops responding."""
-    cluster, spec = inventory.cluster, inventory.spec
-    if not inventory.unrecorded and not _find_missing_voters(inventory):
-        return None
-    try:
-        found = inventory.inspect()
-    except BackendError:
-        return None
-    have_left = any(
-        has_left(spec, member, found) for member in _find_missing_voters(inventory)
-    )
-    unchanged = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
-    if not (inventory.unrecorded or have_left) or not unchanged.exists():
-        return None
-    running, known = (
-        derive_running_spec(spec, found),
-        as_hex(get_expected_cluster_id(cluster, spec)),
-    )
-    return OutdatedDefinition(
-        generation=cluster.generation,
-        spec=running,
-        cluster_id=found.cluster_id or known,
-        differences=tuple(describe_differences(spec, running, found, known)),
-        unrecorded=tuple(sorted(inventory.unrecorded)),
-        unidentified=() if found.listed else tuple(map(running.volume, running.peers)),
-    )
-
-
-def _find_missing_voters(inventory: Inventory) -> list[MemberSpec]:
-    """Return voters without an instance, except those the panel began to remove."""
-    present = {observed.member for _, observed in inventory.instances}
-    leaving = StepRecord.objects.filter(
-        operation__cluster=inventory.cluster, kind=StepKind.LEAVE_CLUSTER, fence__gt=0
-    ).exclude(state=StepState.SUCCEEDED)
-    return [
-        member
-        for member in inventory.spec.voters
-        if member.host in inventory.hosts
-        and member.name not in present
-        and not leaving.filter(target=member.name).exists()
-    ]
-
-
-def detect_outdated(
-    cluster: Cluster,
-    spec: ClusterSpec,
-    observed: ObservedCluster,
-    reports: Mapping[str, MemberReport],
-) -> OutdatedDefinition | None:
-    """Compare during a health check, listing the hosts only on suspicion."""
-    instances = [i for host in observed.hosts.values() for i in host.instances.values()]
-    expected = [m for m in spec.members if observed.hosts[m.host].facts.usable]
-    has_reason = (
-        len(instances) < len(expected)
-        or any(len(report.members) > len(spec.peers) for report in reports.values())
-        # Members with unknown CAs do not show their member list.
-        or any(r.error == TlsFailure.UNKNOWN_AUTHORITY for r in reports.values())
-        or provenance.find_unrecorded(cluster, instances)
-        or _has_stopped_an_operation(cluster)
-    )
-    return compare_with_hosts(Inventory(cluster)) if has_reason else None
-
-
-def _has_stopped_an_operation(cluster: Cluster) -> bool:
-    """Return whether an operation has ended as outdated since the last adoption."""
-    since = cluster.adopted.get("at", cluster.created_at)
-    stopped = _stopped_operations(cluster.pk)
-    return bool(stopped) and (
-        Operation.objects.filter(pk__in=stopped, finished_at__gt=since).exists()
-    )
 
 
 def store_adopted_ids(
@@ -260,9 +199,3 @@ def store_adopted_ids(
             cluster.members.filter(name=member.name).update(etcd_id=etcd_id)
     cluster.refresh_from_db()
     return True
-
-
-@compiled_once
-def _stopped_operations(cluster_id: uuid.UUID) -> QuerySet[Operation, Any]:
-    rows = Operation.objects.filter(cluster=cluster_id, code=CODE)
-    return rows.order_by().values_list("pk", flat=True)

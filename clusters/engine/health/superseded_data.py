@@ -95,7 +95,7 @@ def _read(row: SupersededMember, driver: Driver, repository: str) -> None:
                 volume=row.volume,
                 labels=labels,
                 version=spec.version,
-                image=_ensure_image(spec, driver, repository),
+                image=ensure_image(spec, driver, repository),
             )
             try:
                 row.revision = _extract(driver, request, row, incoming, scratch)
@@ -105,7 +105,7 @@ def _read(row: SupersededMember, driver: Driver, repository: str) -> None:
             row.snapshot = _store(catalog, row, spec, incoming)
 
 
-def _ensure_image(spec: ClusterSpec, driver: Driver, repository: str) -> str:
+def ensure_image(spec: ClusterSpec, driver: Driver, repository: str) -> str:
     reference = spec.version
     if spec.capabilities.images:
         reference = full_reference(spec.image, repository, spec.version)

@@ -1,6 +1,6 @@
 """List a cluster's resources on the hosts by their labels, not by its definition."""
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import replace
 from ipaddress import IPv4Address
@@ -17,7 +17,12 @@ from clusters.core.members.adoption import (
     member_of_volume,
     running_tls,
 )
-from clusters.core.observed import ObservedInstance, ObservedObject, RunState
+from clusters.core.observed import (
+    MemberReport,
+    ObservedInstance,
+    ObservedObject,
+    RunState,
+)
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.drivers.base import Driver, ListingDriver
 from clusters.engine import epochs, wiring
@@ -72,22 +77,36 @@ class Inventory:
         for host in self.host_volumes.keys() & set(self.spec.hosts):
             record_takeover(self.cluster, self._driver(host), self.host_volumes[host])
 
-    def inspect(self) -> FoundResources:
-        """Read the settings of every instance, and probe those that run."""
+    def inspect(
+        self, reports: Mapping[str, MemberReport] | None = None
+    ) -> FoundResources:
+        """Read the settings of every instance, and probe those that run.
+
+        `reports` stand in for the others: etcd may have been started by hand.
+        """
         members = {}
         for host, observed in sorted(self.instances, key=self._precedence):
             is_recorded = observed.id not in self.unrecorded
             if is_recorded and not self._is_defined_on(host, observed.member):
                 continue  # a former member on a host that was down
             config = self._driver(host).instance_config(observed.id)
+            report = (reports or {}).get(observed.member)
+            is_by_hand = report and report.serves and observed.state != RunState.RUNNING
             members[observed.member] = FoundMember(
-                host=host, instance=observed, config=config, is_recorded=is_recorded
+                host=host,
+                instance=observed,
+                config=config,
+                is_recorded=is_recorded,
+                report=report if is_by_hand else None,
             )
         return FoundResources(
             members={name: self._probe(one) for name, one in members.items()},
             volumes=self._found_volumes(members),
             repositories={n: wiring.repository_of(h) for n, h in self._hosts.items()},
         )
+
+    def get_host(self, name: str) -> Host:
+        return self._hosts[name]
 
     def _list(
         self, hosts: Sequence[Host], required: str, other_host_seconds: float | None

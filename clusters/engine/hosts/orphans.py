@@ -109,7 +109,7 @@ def _select_unrecorded(
         spec = cluster.to_spec()
         recorded.update(map(spec.volume, spec.members))
         recorded.update(old.volume for old in spec.old_data)
-        if not Observation.outdated(cluster):
+        if not (Observation.outdated(cluster) or Observation.split(cluster)):
             current.add(cluster.name)
     return [
         volume

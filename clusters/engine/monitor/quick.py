@@ -49,7 +49,7 @@ MIN_BASELINE_SECONDS = 30
 MAX_BASELINE_SECONDS = 600
 # Stored facts that a quick check cannot confirm.
 _NEED_FULL_CHECKS = (
-    *("drift", "outdated", "broken_links"),
+    *("drift", "outdated", "split", "broken_links"),
     *("odd", "no_majority", "unequal_revisions"),
 )
 # With this share of its room in each check, a database needs over half a day to fill.

@@ -6,6 +6,7 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.releases import Version, needs_login_for_status
 from clusters.core.etcd.topology import quorum
 from clusters.core.findings import Finding, FindingLevel
+from clusters.core.members.adoption import find_unlisted
 from clusters.core.members.validation import ObservedMembers, joining_problems
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import repair_first
@@ -52,6 +53,9 @@ def _findings(job: Job) -> Iterator[Finding]:
     serving = frozenset(name for name, report in reports.items() if report.serves)
     voters = [member.name for member in spec.voters if member.counts]
     alive = len(serving.intersection(voters))
+    listed = next((r.members for r in reports.values() if r.serves), ())
+    unlisted = {member.name for member in find_unlisted(spec, listed)}
+    voters = [name for name in voters if name not in unlisted]
     if alive < quorum(len(voters)):
         text = say(
             "There is no quorum: {serving} of {size} serving, {needed} needed.",

@@ -1,6 +1,7 @@
 """Steps that save the data which a restore or a recovery replaces."""
 
 import json
+from collections.abc import Sequence
 from dataclasses import replace
 
 from django.utils import timezone
@@ -13,6 +14,7 @@ from clusters.core.backups.manifest import (
 )
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.topology import quorum
+from clusters.core.members.split import describe_saved_sides
 from clusters.core.observed import RunState
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.plan import StepKind
@@ -27,7 +29,9 @@ from clusters.engine.steps.restore_state import (
     HIGHEST_REVISION_KEY,
     build_commit_result,
     get_saved_snapshot,
+    get_sides,
     require_no_quorum,
+    require_stoppable,
     with_old_members,
 )
 from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot, with_step_tag
@@ -111,6 +115,8 @@ class SaveOfflineSnapshot(_SaveVolumes):
     """
 
     def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
+        if get_sides(job):
+            return _build_split_outcome(job, observed) if observed else None
         other = _find_fallback_snapshot(job)
         has_tried = observed is not None or _SKIPPED in job.scratch
         if (
@@ -128,6 +134,10 @@ class SaveOfflineSnapshot(_SaveVolumes):
     def apply(self, job: Job, observed: Manifest | None) -> None:
         old = with_old_members(job)
         members = [member for member in old.spec.voters if _stop(job, member)]
+        if get_sides(job):
+            require_stoppable(old)
+            _save_sides(old, members)
+            return
         if len(members) < len(old.spec.voters):
             require_no_quorum(old)  # among members that the panel cannot stop
         is_required = job.spec.snapshot == OWN_SNAPSHOT
@@ -173,6 +183,48 @@ class SavePreviousData(_SaveVolumes):
             if isinstance(error, Unavailable) or is_undo:
                 raise
             _skip(job, error.text)
+
+
+def _save_sides(old: Job, stopped: Sequence[MemberSpec]) -> None:
+    """Save each side of a split. The first is last, because it completes the step."""
+    kept, *others = get_sides(old)
+    for side in others:
+        if _find_side_snapshot(old, side):
+            continue
+        tagged = replace(old, operation=_get_side_tag(old, side))
+        members = [member for member in stopped if member.name in side]
+        try:
+            save_most_advanced(tagged, members, SnapshotReason.MANUAL)
+        except BackendError as error:
+            # Damaged, or on an unreachable host, which is read once it is back.
+            if error.code != NOTHING_LEFT:
+                raise
+    members = [member for member in stopped if member.name in kept]
+    save_most_advanced(with_step_tag(old), members, SnapshotReason.RECOVERY)
+
+
+def _get_side_tag(job: Job, side: Sequence[str]) -> str:
+    return f"{with_step_tag(job).operation}/{side[0]}"
+
+
+def _find_side_snapshot(job: Job, side: Sequence[str]) -> Manifest | None:
+    tag = _get_side_tag(job, side)
+    return job.backends.catalog.find_by_operation(tag, job.spec.name)
+
+
+def _build_split_outcome(job: Job, kept: Manifest) -> Done:
+    saved = [
+        [", ".join(side), str(Snapshot.id_of(manifest.key)) if manifest else ""]
+        for side in get_sides(job)[1:]
+        for manifest in [_find_side_snapshot(job, side)]
+    ]
+    done = _build_saved_outcome(kept)
+    text = say(
+        "{first}. {then}",
+        first=done.message,
+        then=describe_saved_sides(job.spec.name, saved),
+    )
+    return Done(message=text, result={**done.result, "other_sides": saved})
 
 
 def _find_fallback_snapshot(job: Job) -> Manifest | None:

@@ -38,9 +38,11 @@ from clusters.engine.steps.restore_state import (
     TAKEN_BY,
     build_commit_result,
     find_highest_revision,
+    get_sides,
     get_source_snapshot,
     get_step_result,
     require_no_quorum,
+    require_stoppable,
     with_old_members,
 )
 from clusters.models import Operation
@@ -87,7 +89,9 @@ class PrepareRestore(StepHandler):
             return
         require_own_addresses(job.spec, job.backends)
         old = with_old_members(job)
-        if Operation.objects.filter(
+        if get_sides(job):
+            require_stoppable(old)
+        elif Operation.objects.filter(
             pk=job.operation, kind=OperationKind.RECOVER
         ).exists():
             require_no_quorum(old)

@@ -19,11 +19,12 @@ from clusters.core.backups.manifest import (
 from clusters.core.backups.revisions import MARGIN, unrecorded_bumps
 from clusters.core.errors import BackendError
 from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.observed import MemberReport
+from clusters.core.members import split
+from clusters.core.observed import MemberReport, RunState
 from clusters.core.plan import StepKind
 from clusters.core.plan.migration import SOURCE_SNAPSHOT, TESTED_SOURCE_SNAPSHOT
 from clusters.core.plan.restore import PRE_RESTORE_DATA
-from clusters.core.spec import ClusterSpec
+from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.job import Job
@@ -84,6 +85,12 @@ def with_old_members(job: Job) -> Job:
     return replace(job, spec=Cluster.objects.get(name=job.spec.name).to_spec())
 
 
+def get_sides(job: Job) -> list[list[str]]:
+    """Return the sides of a split cluster that is recovered from the first of them."""
+    rows = Operation.objects.filter(pk=job.operation)
+    return rows.values_list("request__sides", flat=True).first() or []
+
+
 def require_no_quorum(old: Job) -> None:
     """Raise if a linearizable read succeeds: a quorum may accept more writes."""
     if any(report.serves for report in _reports(old).values()):
@@ -95,6 +102,32 @@ def require_no_quorum(old: Job) -> None:
                 "that the cluster's page shows."
             ),
         )
+
+
+def require_stoppable(old: Job) -> None:
+    """Raise if a member serves that the panel cannot stop.
+
+    Its later writes would be missing from the snapshot of its side.
+    """
+    serving = [name for name, report in _reports(old).items() if report.serves]
+    if names := [n for n in serving if not _has_running(old, old.spec.member(n))]:
+        raise BackendError(
+            say(
+                "The panel cannot stop the etcd that serves as {names}, so later "
+                "writes to it would be lost.",
+                names=", ".join(names),
+            ),
+            code=split.CODE,
+            advice=say("Stop that etcd on its machine, then recover again."),
+        )
+
+
+def _has_running(job: Job, member: MemberSpec) -> bool:
+    driver = job.backends.drivers.get(member.host)
+    if driver is None or not driver.facts().usable:
+        return False
+    instance = driver.find_instance(job.spec.instance(member))
+    return instance is not None and instance.state == RunState.RUNNING
 
 
 def find_highest_revision(old: Job, source: Manifest | None) -> int:

@@ -171,7 +171,9 @@ def _update(row: TlsDelivery) -> bool:
         return True
     if target.operation is not None and target.operation.rules.removes:
         return False
-    if Observation.outdated(row.member.cluster):  # the CAs may be outdated as well
+    split = Observation.split(row.member.cluster)
+    # The CAs may be outdated as well.
+    if Observation.outdated(row.member.cluster) or (split and split.definition):
         raise BackendError(outdated.CAUSE, code=outdated.CODE, advice=outdated.ADVICE)
     is_changing = target.operation is not None
     files = member_files(target.spec, target.member, keep_names=is_changing)

@@ -26,6 +26,7 @@ from clusters.core.health.status import MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.hosts.access import Authentication
 from clusters.core.members.relocation import Relocation, relocate_members
+from clusters.core.members.split import Split
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.plan.recover import get_changed_locations
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, Role
@@ -114,7 +115,8 @@ class RecoveryView:
     @property
     def fingerprint(self) -> str:
         """Return a value that changes with the data, new hosts and addresses."""
-        survivors = ",".join(member.name for member in self.left)
+        sides = self.request.get("sides")
+        survivors = ",".join(sides[0] if sides else (m.name for m in self.left))
         source = self.snapshot.id if self.snapshot else survivors
         source += f"+{self.recorded_revision}" if self.recorded_revision else ""
         hosts = ",".join(
@@ -137,12 +139,14 @@ class RecoveryView:
     @property
     def most_advanced(self) -> SurvivorView | None:
         """Return the survivor with the highest revision, among those that answer."""
-        answering = (member for member in self.members if member.answers)
+        kept = self.request.get("sides", [[m.name for m in self.members]])[0]
+        answering = (m for m in self.members if m.answers and m.name in kept)
         return max(answering, key=lambda member: member.revision, default=None)
 
     @property
     def has_quorum(self) -> bool:
-        return sum(member.serves for member in self.members) >= self.needed
+        """Return whether a read succeeds, in a cluster that has not split."""
+        return "sides" not in self.request and any(m.serves for m in self.members)
 
     @property
     def away(self) -> tuple[str, ...]:
@@ -188,14 +192,17 @@ def preview_recovery(
         and not relocation.new_bind_address
         and (m.answers or m.name not in relocation.new_addresses)
     ]
+    split = Split.from_facts(observed_facts(cluster))
     remaining = SurvivorSummary(
         serving=sum(member.serves for member in members),
         needed=needed,
-        has_data=any(member.is_left for member in members),
-        can_return=len(startable) >= needed,
+        has_data=bool(split) or any(member.is_left for member in members),
+        can_return=not split and len(startable) >= needed,
+        split=split,
     )
     history = load_history(str(cluster.pk))
-    newest = list_newest(history, _read_history(name, snapshot_id, remaining))
+    wanted = _read_history(name, snapshot_id, remaining)
+    newest = () if split else list_newest(history, wanted)  # they may be of any side
     point = newest[0] if len(newest) == 1 else None
     source = point.source if point and not remaining.has_data else None
     snapshot = Snapshot.objects.get(key=source.key) if source else None
@@ -211,7 +218,11 @@ def preview_recovery(
     if reached.went_back:  # its revision belongs to the data before the reset
         reached = RevisionWatermark()
     request = _build_request(relocation, target, members, reached, snapshot)
-    request |= _build_source_request(history, snapshot, newest, request["found"])
+    request |= (
+        {"sides": split.as_json()["sides"]}
+        if split
+        else _build_source_request(history, snapshot, newest, request["found"])
+    )
     is_ahead = (
         point
         and point.uses_log
@@ -225,11 +236,12 @@ def preview_recovery(
         is_enabled = may_have_authentication(cluster)
         base = Snapshot.objects.get(key=stored.key)
         problems += tuple(restored_user_warnings(cluster, base, is_enabled=is_enabled))
-    if not snapshot and _is_survivor_used(members, newest):
+    sources = [m for m in members if not split or m.name in split.sides[0]]
+    if not snapshot and _is_survivor_used(sources, newest):
         data = replace(data, keys=survivor_keys)
     if all(problem.can_accept for problem in problems):
         used = (
-            data if snapshot else _find_used(members, point, data, reads_log=reads_log)
+            data if snapshot else _find_used(sources, point, data, reads_log=reads_log)
         )
         problems = (
             *chosen_data_warnings(str(cluster.pk), used),
@@ -247,7 +259,8 @@ def preview_recovery(
         needed=needed,
         can_return=remaining.can_return,
         problems=problems,
-        lost=renumbering
+        lost=(split and translate(split.cause))
+        or renumbering
         or _describe_loss(
             cluster,
             dict(zip(voters, members, strict=True)),

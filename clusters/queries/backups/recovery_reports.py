@@ -12,6 +12,7 @@ from clusters.core.backups.recovery_messages import (
     describe_recovered_data,
 )
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.members.split import describe_saved_sides
 from clusters.core.plan import StepKind
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
 from clusters.core.text import say
@@ -114,6 +115,8 @@ def _describe_lost(
     cluster: Cluster, found: Mapping[str, Any], data: Mapping[str, Any]
 ) -> str:
     """Confirm a preview that expected no loss, if a majority's logs were compared."""
+    if sides := data.get("other_sides"):
+        return translate(describe_saved_sides(cluster.name, sides))
     reached = RevisionWatermark(**found["reached"])
     is_compared = data.get("member") and data.get("has_quorum")
     if (

@@ -16,8 +16,10 @@ from clusters.core.errors import Problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.health.stopped import stopped_problem
 from clusters.core.health.superseded import MAY_SERVE
+from clusters.core.members import split
 from clusters.core.members.relocation import Relocation
 from clusters.core.members.relocation_validation import relocation_problems
+from clusters.core.members.split import Split
 from clusters.core.text import Text, say, say_count
 from clusters.models import Cluster, Snapshot
 from clusters.queries.backups.replacement import RestoredData
@@ -32,6 +34,7 @@ class SurvivorSummary:
     needed: int
     has_data: bool
     can_return: bool
+    split: Split | None = None
 
 
 def find_recovery_version(cluster: Cluster, written: str) -> str:
@@ -64,7 +67,13 @@ def recovery_problems(
 ) -> Iterator[Problem]:
     """Yield the problems; `data` has a source only if no member has data."""
     name, snapshot = cluster.name, data.source
-    if remaining.serving >= remaining.needed:
+    if remaining.split:
+        text = remaining.split.recovery_effect
+        yield Problem(field="name", code=split.CODE, text=text, can_accept=True)
+        yield from relocation_problems(relocation)
+        yield from _old_quorum_warnings(relocation, remaining.needed)
+        return
+    if remaining.serving:
         text = say("{name} has a quorum, so it needs no recovery.", name=name)
         yield Problem(field="name", code="has_quorum", text=text)
         return

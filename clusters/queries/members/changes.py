@@ -225,7 +225,11 @@ def member_change(
         new_hosts = set(target.hosts) - set(spec.hosts)
         observed = assumed_state(target, running, missing_image, new_hosts)
         steps = OPERATIONS[change_request.kind].planner(target, observed)
-    tolerance = compute_fault_tolerance(spec, target, observed_members.serving, steps)
+    missing = context.manual_changes["missing"]  # the quorum is that of etcd's list
+    listed = tuple(member for member in spec.members if member.name not in missing)
+    tolerance = compute_fault_tolerance(
+        replace(spec, members=listed), target, observed_members.serving, steps
+    )
     if steps:
         if _needs_quorum(context, request["members"]):
             problems += tuple(_quorum_problems(context, tolerance))

@@ -88,7 +88,7 @@ def test_a_threat_comes_before_a_member_that_is_down():
 
 def test_without_quorum_down_members_come_first():
     cause, _ = brief_of_statuses(
-        [STARTED, STOPPED, STOPPED], 1, make_issue(IssueCode.NO_SPACE)
+        [STARTED, STOPPED, STOPPED], 0, make_issue(IssueCode.NO_SPACE)
     )
     assert cause == "etcd2, etcd3 stopped"
 

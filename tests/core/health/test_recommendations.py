@@ -312,4 +312,5 @@ def test_every_threat_has_an_action():
             ActionKind.FREE_SPACE,
             ActionKind.CLEAR_ALARMS,
         }
+        mends |= {ActionKind.RECOVER} if code == IssueCode.SPLIT else set()
         assert found.offer in {*mends, ActionKind.ADOPT}

@@ -261,6 +261,7 @@ def test_repair_starts_stopped_and_recreates_missing_members():
         "start_member etcd2@docker: stopped, but its data is intact",
         f"set_restart_policy etcd2@docker: {RESTARTS}",
         "await_member etcd2@docker: the member must serve again",
+        "check_listed etcd3@docker: a removed member must not be recreated",
         "create_member etcd3@docker: missing, but its data is intact",
         "start_member etcd3@docker: stopped, but its data is intact",
         f"set_restart_policy etcd3@docker: {RESTARTS}",

@@ -8,6 +8,7 @@ import pytest
 
 from clusters.core.errors import BackendError
 from clusters.drivers.docker import data_directory
+from clusters.etcd.wal import last_position
 
 FULL_DISK = Path("/dev/full")
 
@@ -24,7 +25,7 @@ def copy(action, content, target):
         put_archive=lambda _container, _path, pieces: list(pieces),
     )
     if action == "position":
-        data_directory.wal_position(client, "old")
+        data_directory.read_wal(client, "old", last_position)
     elif action == "copy":
         data_directory.copy_committed(client, "old", "new", lambda: False)
     else:

@@ -61,6 +61,14 @@ class Control:
     def damage(self, name: str) -> None:
         self.engine.volumes[self.engine.instances[name].volume].is_damaged = True
 
+    def force_new_cluster(self, name: str) -> None:
+        """Make the member a cluster of its own. Unlike in etcd, the others run on."""
+        data = self.engine.volumes[self.engine.instances[name].volume].data
+        others = set(data.ids.values()) - {data.member_id}
+        data.forced_out = tuple((one, data.revision + 1) for one in others)
+        data.initial = {data.name: data.initial[data.name]}
+        data.ids = {data.name: data.member_id}
+
     def wipe(self, volume: str) -> None:
         with self.pretence.lock:
             self.engine.volumes[volume].data = None

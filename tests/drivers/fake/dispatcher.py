@@ -44,6 +44,7 @@ READ_ONLY_CALLS = frozenset(
         "try_snapshot",
         "rescue",
         "wal_position",
+        "summarize_log",
         "subnets",
         "network_subnet",
         "address_of",

@@ -195,6 +195,18 @@ class Engine(VersionLayer):
         is_readable = data and not self.volumes[name].is_damaged
         return (2 if data.formed else 1, data.revision) if is_readable else None
 
+    def summarize_log(self, name: str) -> dict[str, Any] | None:
+        volume = self.volumes[name]
+        if volume.is_damaged:
+            raise FakeEngineError("data_damaged", "walpb: crc mismatch")
+        return (data := volume.data) and {
+            "member_id": data.member_id,
+            "cluster_id": data.cluster_id,
+            "last_write": data.revision,
+            "removed": [data.member_id] if data.is_removed else [],
+            "forced_out": data.forced_out,
+        }
+
     def rescue(self, name: str) -> dict[str, Any]:
         """Return an offline snapshot of a stopped member's volume."""
         volume = self.volumes.get(name)

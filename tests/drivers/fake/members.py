@@ -96,6 +96,7 @@ def peers_of(
         (other, known)
         for other, known in running
         if known.cluster_id == data.cluster_id
+        and known.forced_out == data.forced_out
         and other.network == instance.network
         and known.member_id not in data.learners
     ]

@@ -6,11 +6,20 @@ from django.db.models.functions import Now
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
+from clusters.core.spec import UNCHECKED_VOLUME_DAYS
 from clusters.engine import failpoints, sweep, wiring
 from clusters.engine.health import full_check
 from clusters.engine.operations import dispatch
 from clusters.engine.operations.step_runner import StepRunner
-from clusters.models import Cluster, Installation, Observation, Operation, Snapshot
+from clusters.engine.steps import listed_check
+from clusters.models import (
+    Cluster,
+    Host,
+    Installation,
+    Observation,
+    Operation,
+    Snapshot,
+)
 from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy
 from tests.engine.conftest import ACTOR
@@ -269,3 +278,103 @@ def test_only_the_differences_that_were_shown_are_adopted(forget):
     with pytest.raises(ConflictError) as refusal:
         actions.adopt_members(ACTOR, "a", fingerprint="0" * 16)
     assert (refusal.value.code, observe_page().size) == ("changed_meanwhile", 3)
+
+
+def stop_member(name):
+    driver = wiring.driver_for(Host.objects.get())
+    driver.stop_instance(driver.find_instance(name).id)
+
+
+def survivor_of(current):
+    ((name, *_),), *_ = current
+    return f"a-{name}"
+
+
+def repair(finish):
+    assert sweep.check_clusters() == 1
+    return finish(Operation.objects.get(kind="repair"))
+
+
+def instance_names(driver):
+    return [instance.name for instance in driver.find_all(Installation.mark())]
+
+
+def test_a_repair_recreates_no_member_that_etcd_does_not_list(
+    forget, world, driver, finish
+):
+    current = forget("shrink")
+    stop_member(survivor_of(current))
+
+    assert repair(finish).code == CODE
+    assert instance_names(driver) == [survivor_of(current)]
+    page = observe_page()
+    assert (page.verdict.state, page.next_act.offer) == ("degraded", "adopt")
+    actions.adopt_members(ACTOR, "a")
+    observe_page()
+    assert_healthy(1)
+
+
+def test_removed_members_that_have_instances_again_can_be_adopted_away(
+    forget, world, driver, finish, host
+):
+    current = forget("shrink")
+    world.remove(survivor_of(current))  # so that the repair can ask no member
+    repair(finish)
+    assert len(instance_names(driver)) == 3
+
+    page = observe_page()
+    assert (page.verdict.state, page.verdict.code) == ("degraded", CODE)
+    assert "Unused volumes are deleted 7 days" in page.outdated.differences[-1]
+    with pytest.raises(ConflictError) as refusal:
+        actions.recover_cluster(ACTOR, "a", confirm="a")
+    assert refusal.value.code == CODE
+    actions.adopt_members(ACTOR, "a")
+    full_check.observe_host(host)
+    assert len(observe_page().old_data) == 2
+    assert_healthy(1)
+    assert instance_names(driver) == [survivor_of(current)]
+
+
+@pytest.mark.parametrize("keeps", [True, False])
+def test_a_member_sync_counts_the_quorum_of_etcds_list(keeps, forget, change):
+    forget("shrink")
+    observe_page()
+    assert change("align", keeps=keeps, confirm="a").state == "succeeded"
+    assert_healthy(1 if keeps else 3)
+
+
+@pytest.mark.parametrize("existing", [0, 1, 2])
+def test_a_repair_recreates_the_members_that_a_quorum_needs(
+    existing, cluster, world, finish, monkeypatch
+):
+    monkeypatch.setattr(listed_check, "REPLAY_SECONDS", 0)
+    for number in (1, 2, 3):
+        stop_member(f"a-etcd{number}")
+        if number > existing:
+            world.remove(f"a-etcd{number}")
+    assert repair(finish).state == "succeeded"
+    assert_healthy(3)
+
+
+def test_a_repair_goes_on_if_no_existing_member_answers(
+    cluster, world, finish, monkeypatch
+):
+    monkeypatch.setattr(listed_check, "QUORUM_SECONDS", 0.5)
+    world.freeze("a-etcd1")
+    world.remove("a-etcd2")
+    world.remove("a-etcd3")
+    assert repair(finish).state == "succeeded"
+    assert observe_page().verdict.state == "degraded"
+
+
+def test_a_volume_that_cannot_be_compared_does_not_expire(cluster, world):
+    for name in ("a-etcd2", "a-etcd3"):
+        stop_member(name)
+    world.force_new_cluster("a-etcd1")
+    world.damage("a-etcd3")
+
+    *_, unchecked, expiring = observe_page().outdated.differences
+    assert "could not check whether etcd3 has writes" in unchecked
+    assert expiring.endswith("7 days after the adoption: a-etcd2-data.")
+    kept = actions.adopt_members(ACTOR, "a").old_data
+    assert [old["days"] for old in kept] == [7, UNCHECKED_VOLUME_DAYS]

@@ -192,6 +192,7 @@ def test_recreated_member_keeps_its_fixed_address(named, world, finish):
     world.remove("a-etcd2")
     kinds = [kind for kind, _ in run_repair(finish)]
     assert kinds == [
+        "check_listed",
         "create_member",
         "start_member",
         "set_restart_policy",

@@ -37,6 +37,7 @@ from clusters.queries.alerts.conditions.space import describe_shortage
 from clusters.queries.metrics.recent import recent_metrics
 
 ISSUE_RULES = {
+    IssueCode.SPLIT: RuleName.DATA_AT_RISK,
     IssueCode.CORRUPT: RuleName.WRITES_REFUSED,
     IssueCode.NO_SPACE: RuleName.WRITES_REFUSED,
     IssueCode.DIFFERS: RuleName.DATA_AT_RISK,
@@ -193,6 +194,7 @@ def _follows_from_issue(
         (IssueCode.PARTITION, RuleName.NETWORK_PARTITION, is_cut_off),
         (IssueCode.FOREIGN_PROCESS, RuleName.DATA_AT_RISK, is_port_taken),
         (IssueCode.OTHER_ID, RuleName.DATA_AT_RISK, not cluster.row.is_managed),
+        (IssueCode.SPLIT, RuleName.DATA_AT_RISK, True),
         (IssueCode.DEFINITION_OUTDATED, RuleName.NEEDS_ATTENTION, True),
     )
     return any(
