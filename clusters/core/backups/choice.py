@@ -238,7 +238,8 @@ class _Chooser:
         segment, revision = part.segment, max(found.first, part.after)
         if not segment.is_empty:
             times = self._read(segment)
-            revision = max((revision, *(own for seen, own in times if seen <= at)))
+            written = (own for seen, own in times if seen <= at and own <= found.last)
+            revision = max((revision, *written))
         # A time follows its write by less than a second, except after a short outage.
         seconds = math.ceil(at - part.since) if at < segment.timed_from else 0
         seconds = max(seconds, 1)

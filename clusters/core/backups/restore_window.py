@@ -278,7 +278,18 @@ def _is_recorded_again(one: Segment, segments: Iterable[Segment]) -> bool:
     )
 
 
-def _sort_for_times(run: Run) -> list[Segment]:
+def _cut_at_steps(segments: Sequence[Segment]) -> dict[Segment, Segment]:
+    """Map the part before a step of the clock to the file that was merged across it."""
+    steps = [one for one in segments if one.is_step_back]
+    return {
+        replace(one, last=step.last, until=min(one.until, step.since)): one
+        for step in steps
+        for one in segments
+        if one.first <= step.last < one.last and one.since == one.timed_from
+    }
+
+
+def _sort_for_times(run: Run, segments: Iterable[Segment]) -> list[Segment]:
     """Sort by revision; of overlapping segments, those with exact times come first.
 
     The marks of one revision from before its write follow the others, because they are
@@ -286,8 +297,7 @@ def _sort_for_times(run: Run) -> list[Segment]:
     """
     ordered: list[Segment] = []
     by_revision = sorted(
-        _select_for_times(run.segments),
-        key=lambda s: (s.last, s.is_empty, s.since < s.timed_from),
+        segments, key=lambda s: (s.last, s.is_empty, s.since < s.timed_from)
     )
     for (_, is_empty), group in groupby(by_revision, lambda s: (s.last, s.is_empty)):
         start = (
@@ -301,7 +311,9 @@ def _sort_for_times(run: Run) -> list[Segment]:
 
 def _split(run: Run, confirmed: Segment) -> list[Range]:
     """Return the ranges in the order of revisions, and set the run's `until`."""
-    ordered = _sort_for_times(run)
+    selected = _select_for_times(run.segments)
+    files = _cut_at_steps(selected)
+    ordered = _sort_for_times(run, [*selected, *files])
     if (confirmed.log, confirmed.last) == (run.log, run.last):
         ordered.append(confirmed)
     ranges: list[Range] = []
@@ -335,7 +347,7 @@ def _split(run: Run, confirmed: Segment) -> list[Range]:
         elif since - until > _MAX_SILENCE_SECONDS:
             ranges.append(Range(run, since, since, reached, reached))
         found = ranges[-1]
-        found.parts.append(Part(since, reached, one))
+        found.parts.append(Part(since, reached, files.get(one, one)))
         until = found.until = max(found.until, one.until)
         reached = found.last = one.last
     run.until = until

@@ -1,6 +1,6 @@
 """Merge a change log's small segments, and check it against each following snapshot."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import pairwise
@@ -95,7 +95,9 @@ class LogUpkeep:
         changes = (one for one in parts if not one.is_empty)
         ChangeSegment.of(self._cluster, changes).update(deleted_at=timezone.now())
         whole = sorted(by_segment.keys() - parts)
-        for group in _group([by_segment[one] for one in whole]):
+        stored = (row.segment for row in self._local.only("name"))
+        steps = {(one.log, one.last) for one in stored if one.is_step_back}
+        for group in _group([by_segment[one] for one in whole], steps):
             if len(group) > 1:
                 self._pace()
                 self._merge(group)
@@ -182,8 +184,13 @@ def _span(parts: Sequence[Segment]) -> Segment:
     return replace(parts[0], last=parts[-1].last, until=max(p.until for p in parts))
 
 
-def _group(rows: Sequence[ChangeSegment]) -> Iterator[list[ChangeSegment]]:
-    """Yield consecutive segments of one period; one without exact times comes first."""
+def _group(
+    rows: Sequence[ChangeSegment], steps: Collection[tuple[str, int]]
+) -> Iterator[list[ChangeSegment]]:
+    """Yield consecutive segments of one period; one without exact times comes first.
+
+    No group continues past `steps`, the logs and revisions where the clock went back.
+    """
     group: list[ChangeSegment] = []
     size = 0
     for row in rows:
@@ -194,6 +201,7 @@ def _group(rows: Sequence[ChangeSegment]) -> Iterator[list[ChangeSegment]]:
             and last.until // PERIOD_SECONDS == one.until // PERIOD_SECONDS
             and one.since == one.timed_from >= last.until - CLOCK_STEP_SECONDS
             and not last.is_step_back
+            and (one.is_empty or (last.log, last.last) not in steps)
             and size <= _MAX_MERGED_BYTES
         ):
             yield group

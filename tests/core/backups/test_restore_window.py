@@ -47,3 +47,10 @@ def test_a_step_of_the_clock_after_a_merged_file_still_divides_the_range():
     for left in iter_subsets(PARTS):
         found = list_ranges([merge(PARTS), later, *left])
         assert found == [(1000, 1044, 1, 11), (1020, 1024, 11, 13)], left
+
+
+def test_a_file_that_was_merged_across_a_step_keeps_its_earlier_times():
+    merged, step = merge(PARTS), Segment(LOG, 10, 1100, 9, 1038, 1038)
+    before, after = RestoreWindow([merged, step], [BASE]).ranges
+    assert (before.since, before.last, after.first, after.last) == (1000, 9, 9, 11)
+    assert [part.segment for part in before.parts] == [merged]
