@@ -178,7 +178,11 @@ def report(definition, name, **given):
 
 
 def member_states(statuses, serving):
-    """Build voter states for a health summary; the first `serving` ones serve."""
+    """Build voter states for a health summary; the first `serving` ones serve.
+
+    A minority runs, but serves no linearizable read.
+    """
+    serving = serving if serving > len(statuses) / 2 else 0
     return [
         MemberHealth(name=f"etcd{number}", status=status, serves=number <= serving)
         for number, status in enumerate(map(MemberStatus, statuses), 1)

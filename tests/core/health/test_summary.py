@@ -192,14 +192,14 @@ def test_authentication_does_not_degrade_the_cluster():
 
 
 @given(size=st.integers(min_value=1, max_value=7), data=st.data())
-def test_a_cluster_serves_as_long_as_one_linearizable_read_succeeds(size, data):
+def test_a_cluster_serves_exactly_as_long_as_its_majority_does(size, data):
     serving = data.draw(st.integers(min_value=0, max_value=size))
     down = size - serving
     summary = summarize_health(
         member_states([STARTED] * serving + [LOST] * down, serving)
     )
     serves = summary.state in {ClusterState.HEALTHY, ClusterState.DEGRADED}
-    assert serves == (serving > 0)
+    assert serves == (serving > size / 2)
     assert (summary.state == ClusterState.HEALTHY) == (down == 0)
     assert bool(summary.do) == bool(summary.why) == (down > 0)
 
