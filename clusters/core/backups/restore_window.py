@@ -248,12 +248,12 @@ def _join(segments: Iterable[Segment]) -> list[Run]:
 def _select_for_times(segments: Sequence[Segment]) -> list[Segment]:
     """Leave out the files that repeat times, which would look like a step of the clock.
 
-    A mark between two files may be from either side of a real step, so it stays.
+    A mark at the revision of a real step may be from either side of it, so it stays.
     """
     parts = find_merged_parts(segments)
     others = [one for one in segments if one not in parts]
-    ends = {one.last for one in others if not one.is_empty}
     steps = {(one.last, one.since) for one in others if one.is_step_back}
+    ends = {one.last for one in others if not one.is_empty} & dict(steps).keys()
     starts = {one.first - 1: one for one in others if not one.is_empty}
     marks = [
         one

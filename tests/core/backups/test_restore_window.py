@@ -54,3 +54,9 @@ def test_a_file_that_was_merged_across_a_step_keeps_its_earlier_times():
     before, after = RestoreWindow([merged, step], [BASE]).ranges
     assert (before.since, before.last, after.first, after.last) == (1000, 9, 9, 11)
     assert [part.segment for part in before.parts] == [merged]
+
+
+def test_a_merged_mark_before_a_long_idle_time_is_no_step_of_the_clock():
+    marks = [Segment(LOG, 12, at, 11, at, at) for at in (1050, 1100, 1700, 2300, 2900)]
+    merged = merge([*PARTS, *marks[:2]])
+    assert list_ranges([merged, *marks]) == [(1000, 2900, 1, 11)]
