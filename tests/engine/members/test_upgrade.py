@@ -315,11 +315,8 @@ def test_no_member_keeps_the_options_of_its_first_restart(
 
 
 def test_the_pages_lead_from_marked_members_to_the_upgrade(
-    begin, change, finish, monkeypatch, django_user_model
+    upgraded_by_earlier_release, change, finish, monkeypatch, django_user_model
 ):
-    begin("3.4.45")
-    change("upgrade", version=OLD)
-    Operation.objects.filter(kind="upgrade").delete()  # an unknown history
     marks = [member.id for member in queries.cluster_page("a").members[:2]]
     monkeypatch.setattr(wal_replay, "read_marked_removed", lambda _file: marks)
     admin = Visitor(django_user_model.objects.create_superuser("sam"))
