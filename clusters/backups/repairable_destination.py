@@ -44,6 +44,20 @@ class RepairableDestination(ChangeLogDestination):
         if refusal and KeyMatch.OWN not in matches:
             raise refusal
 
+    def has_other_key(self, unreadable: Iterable[str]) -> bool:
+        """Return whether a copy is encrypted, but not with the panel's key.
+
+        `unreadable` are the keys of the snapshots whose manifests could not be read.
+        """
+        if not self._identity:
+            return any(path.endswith(".db.age") for path in self._list_files())
+        for key in unreadable:
+            with suppress(BackendError):  # such as an archived file
+                start, _ = self._read_start(self.data_path(key)) or (b"", 0)
+                if match_key(start, self._identity) is KeyMatch.OTHER:
+                    return True
+        return False
+
     def find_marker_fault(self) -> FileFault | None:
         """A later format is no fault, nor is the marker of unencrypted copies."""
         if (content := self._read_small(MARKER_FILE)) is None:

@@ -113,6 +113,8 @@ def storage_warnings(destinations: Sequence[DestinationRow]) -> Iterator[str]:
             yield f"{destination.name}: {on_panel_disk}"
         if destination.is_versioned:
             yield f"{destination.name}: {versioned}"
+        if destination.has_other_key:
+            yield f"{destination.name}: {destination.other_key_warning}"
         if destination.faulty_files:
             faulty = _("Damaged or missing files: %(count)s. To list them: %(command)s")
             command = f"etcdpanel destination repair {destination.name}"

@@ -24,6 +24,7 @@ from clusters.models.external import ExternalCluster
 from clusters.models.handed_over import HandedOverCluster
 from clusters.models.host import Host
 from clusters.models.installation import Installation
+from clusters.models.kept_key import KeptKey
 from clusters.models.key_copy import KeyCopy
 from clusters.models.maintenance import AutoDefragmentation, MaintenanceWindow
 from clusters.models.maintenance_change import MaintenanceChange
@@ -78,6 +79,7 @@ __all__ = [
     "Heartbeat",
     "Host",
     "Installation",
+    "KeptKey",
     "KeyCopy",
     "LoginTrial",
     "MaintenanceChange",

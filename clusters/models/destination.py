@@ -62,6 +62,8 @@ class Place(Leased):
     files_to_repair = models.JSONField(null=True, editable=False)
     # The paths of the manifests that the last listing lacked or could not read.
     unreadable_files = models.JSONField(null=True, editable=False)
+    # The last listing found copies that were encrypted with another key.
+    has_other_key = models.BooleanField(default=False, db_default=False, editable=False)
     # The passphrase has decrypted the stored copy of the key file.
     is_key_file_tested = models.BooleanField(
         default=False, db_default=False, editable=False

@@ -105,7 +105,7 @@ def test_a_secret_of_a_lost_key_is_reported_and_kept(manage, settings, home, sec
 def test_the_secrets_of_every_subject_are_found():
     assert {model.__name__ for model, _ in encrypted_columns()} >= {
         *("CertificateAuthority", "Cluster", "Host", "Installation"),
-        *("MemberCertificate", "Place", "Store"),
+        *("KeptKey", "MemberCertificate", "Place", "Store"),
     }
 
 

@@ -11,9 +11,12 @@ from django.db import IntegrityError, transaction
 from django.utils import timezone
 from django.views.decorators.debug import sensitive_variables
 
-from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record_change, record_settings, subjects
-from clusters.actions.backups.destination_removal import secure_key
+from clusters.actions.backups.destination_removal import (
+    confirm_key_file,
+    has_key,
+    settle_keys,
+)
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.policy import Policy, action, atomic_action
 from clusters.actions.submission import AccessLevel, Actor, authorize
@@ -29,7 +32,7 @@ from clusters.core.backups.manifest import FOLDER
 from clusters.core.backups.sas_tokens import sas_problems
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.text import say
-from clusters.models import Place, PlaceCopy, Snapshot
+from clusters.models import KeptKey, Place, PlaceCopy, Snapshot
 from clusters.models.availability import (
     Availability,
     get_availability,
@@ -42,6 +45,7 @@ from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.destinations import (
     destination_name_problems,
     find_destination,
+    kept_key_warning,
     removal_warnings,
 )
 from clusters.queries.backups.snapshots import get_snapshot
@@ -201,24 +205,30 @@ def remove_destination(
 ) -> None:
     """Remove a destination from the panel, leaving its files in place.
 
-    If that may delete the only key of its copies, `accept` must have `only_key`.
+    A key that may be the only one of its copies is kept, unless `accept` has
+    `only_key`. That also deletes the keys that were kept for its address earlier.
     """
     destination = _find_to_change(actor, name)
     if confirm != destination.name:
         text = say("Type {name} to confirm.", name=destination.name)
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
-    key = secure_key(destination)
+    is_confirmed, may_delete = confirm_key_file(destination), "only_key" in accept
     with transaction.atomic():
         destination = _find_to_change(actor, name)
-        warnings = tuple(removal_warnings(destination, key))
-        key_loss = [one for one in warnings if one.code == "only_key"]
-        require_accepted(actor, key_loss, accept)
-        report_advisory(warnings)
+        if may_delete and KeptKey.at_address_of(destination).filter(needs_admin=True):
+            authorize_key_approval(actor)
+        is_at_risk = has_key(destination) and not is_confirmed
+        is_lost = settle_keys(destination, is_at_risk=is_at_risk, may_delete=may_delete)
+        report_advisory(
+            removal_warnings(destination, loses_key=is_at_risk and may_delete)
+        )
+        if is_at_risk and not may_delete:
+            report_advisory([kept_key_warning(destination)])
         before = subjects.destination({"name": name})
         remember_damage(destination)
         destination.delete()
         after = subjects.destination({"name": name})
-        if key_loss and "only_key" in accept:
+        if is_lost:
             after = replace(after, settings={"accepted": "only_key"})
         record_change(actor, "destination.remove", before, after)
         transaction.on_commit(enqueue_snapshot_maintenance)

@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 from django.db import connection
-from django.db.models import Q, QuerySet
+from django.db.models import Q
 from django.utils import timezone
 
 from clusters.actions.enqueue import enqueue_destination_sync, has_external_broker
@@ -20,7 +20,7 @@ _FRESH = timedelta(seconds=3)
 _SILENCE_REMEMBERED = timedelta(minutes=3)
 
 
-def await_listings(rows: QuerySet[Place] | None = None) -> tuple[Problem, ...]:
+def await_listings() -> tuple[Problem, ...]:
     """Wait for a new listing of each destination; return a warning about the others.
 
     Call it outside a transaction: on SQLite, one would block the worker's write.
@@ -29,7 +29,7 @@ def await_listings(rows: QuerySet[Place] | None = None) -> tuple[Problem, ...]:
     if connection.in_atomic_block or not has_external_broker():
         return ()
     is_fresh = Q(listed_at__range=(now - _FRESH, now))
-    stale = (Place.objects.all() if rows is None else rows).exclude(is_fresh)
+    stale = Place.objects.exclude(is_fresh)
     ids = list(stale.values_list("pk", flat=True))
     timed_out = (now - _SILENCE_REMEMBERED, now - timedelta(seconds=TIMEOUT_SECONDS))
     stale.exclude(listing_wanted_at__range=timed_out).update(listing_wanted_at=now)

@@ -77,6 +77,7 @@ class PlaceDeleteQuery(StrictSerializer):
         "The destination's name again, as confirmation. Required.", max_length=100
     )
     accept = text_parameter(
-        "`only_key`, to remove it although that may delete the only key of its copies.",
+        "`only_key`, to delete its key even if that may be the only one, and the keys "
+        "that were kept for its address.",
         max_length=300,
     )

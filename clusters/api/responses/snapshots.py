@@ -76,6 +76,9 @@ class PlaceAnswer(Answer):
     address = described("A folder, s3://BUCKET/FOLDER or az://CONTAINER/FOLDER.")
     endpoint = described("URL of the S3 server or Azure Blob service.")
     faulty_files = described("The paths of the files that are damaged or unreadable.")
+    has_other_key = described(
+        "Some copies cannot be read without the key of the panel that wrote them."
+    )
     account = described("The storage account of an Azure container; otherwise empty.")
     machine_identity = described("It uses the identity of the panel's machine.")
     sas_expires_at = described("When its SAS token expires, if the token says so.")

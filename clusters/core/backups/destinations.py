@@ -91,6 +91,11 @@ class DestinationAddress:
         return f"{scheme}://{self.bucket}.{host}"
 
     @property
+    def canonical(self) -> tuple[str, str]:
+        """Return the address and the server, which are equal for the same location."""
+        return self.address.rstrip("/"), self.server if self.is_bucket else ""
+
+    @property
     def home_region(self) -> str:
         """Return the region for signatures, needed even by servers without regions."""
         return self.region or _DEFAULT_REGION

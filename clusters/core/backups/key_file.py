@@ -2,7 +2,6 @@
 
 import re
 from dataclasses import dataclass, field
-from enum import Enum, auto
 
 from clusters.core.errors import BackendError
 from clusters.core.text import NOTHING, Text, say
@@ -20,15 +19,6 @@ _BINARY = re.compile(
     re.DOTALL,
 )
 _ARMORED = b"-----BEGIN AGE ENCRYPTED FILE-----"
-
-
-class KeyState(Enum):
-    """Whether a destination's copies can be read without the panel's key."""
-
-    SAFE = auto()  # the key file is there, or there is no key
-    UNUSED = auto()  # neither the key file nor a copy with this key is there
-    UNCONFIRMED = auto()
-    ONLY_HERE = auto()
 
 
 def key_file_error(advice: Text = NOTHING) -> BackendError:

@@ -37,6 +37,7 @@ from clusters.engine.backups.copy_repair import (
 )
 from clusters.engine.backups.destination_client import create_client
 from clusters.engine.backups.interruption import Interrupted, Interrupter
+from clusters.engine.backups.kept_keys import NeededKey, find_kept_key
 from clusters.engine.backups.key_file_check import check_key_file, keep_reporting
 from clusters.engine.backups.key_sync import has_pending_keys, index_keys, write_keys
 from clusters.engine.backups.segment_copies import (
@@ -45,7 +46,8 @@ from clusters.engine.backups.segment_copies import (
 )
 from clusters.engine.error_isolation import ignore_errors_if_deleted
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
-from clusters.models import ChangeSegment, Place, PlaceCopy, Snapshot
+from clusters.models import ChangeSegment, KeptKey, Place, PlaceCopy, Snapshot
+from clusters.models.key_files import store_found_key_file
 from clusters.models.lease_owner import current_owner, find_dead_owners
 from clusters.models.panel_state import get_panel_state, may_make_changes
 from clusters.models.suspect_copies import recheck_damage
@@ -262,7 +264,9 @@ class _Sync:
         """A user's request to replace it counts once, but outlasts an outage."""
         is_used = KEY_FILE in (self._destination.files_to_repair or ())
         try:
-            if not check_key_file(self._destination, files):
+            if check_key_file(self._destination, files):
+                KeptKey.drop_key_of(self._destination)
+            else:
                 advice = say(
                     "The panel writes it again as soon as it may make changes."
                 )
@@ -294,7 +298,7 @@ class _Sync:
 
     def _update(
         self,
-        files: ChangeLogDestination,
+        files: RepairableDestination,
         repair: CopyRepair,
         copier: SnapshotCopier,
         archives: ArchiveSync,
@@ -314,7 +318,10 @@ class _Sync:
                 unreadable -= repair.replace_manifests(unreadable if may_write else ())
             paths = _name_unreadable_files(self._destination, files, unreadable)
             _update_destination(
-                self._destination, listed_at=began, unreadable_files=paths or None
+                self._destination,
+                listed_at=began,
+                unreadable_files=paths or None,
+                has_other_key=files.has_other_key(unreadable),
             )
             if wanted_at:
                 own.filter(listing_wanted_at=wanted_at).update(listing_wanted_at=None)
@@ -439,7 +446,11 @@ def _open_or_repair(destination: Place) -> RepairableDestination:
 
 
 def open_destination(destination: Place) -> RepairableDestination:
-    files, secrets = create_client(destination), destination.secrets
+    files = create_client(destination)
+    if kept := find_kept_key(destination, files, KeptKey.load_all()):
+        _adopt_key(destination, kept)
+        files = create_client(destination)
+    secrets = destination.secrets
     is_known = PlaceCopy.objects.filter(place=destination).exists()
     # Setting up an empty destination would be a change.
     is_known = is_known or not may_make_changes()
@@ -455,6 +466,17 @@ def open_destination(destination: Place) -> RepairableDestination:
 
 
 @transaction.atomic
+def _adopt_key(destination: Place, kept: NeededKey) -> None:
+    """The sync then writes the marker and the key file, as for any other loss."""
+    identity, locked = kept.secrets.identity, kept.secrets.locked_identity
+    _store_identity(destination, identity, locked, is_tested=kept.files.is_tested)
+    if kept.files.is_replaced and kept.files.is_tested:  # as a user's repair does
+        store_found_key_file(destination, kept.files.found)
+        destination.files_to_repair = [KEY_FILE]
+        _update_destination(destination, files_to_repair=[KEY_FILE])
+
+
+@transaction.atomic
 def _store_identity(
     destination: Place, identity: str, locked: str, *, is_tested: bool
 ) -> None:
@@ -462,7 +484,7 @@ def _store_identity(
     rows = Place.objects.select_for_update().filter(pk=destination.pk)
     current = rows.first() or destination
     opened = replace(current.secrets, identity=identity, locked_identity=locked)
-    destination.where = current.where
+    destination.where, destination.is_key_file_tested = current.where, is_tested
     destination.seal_secrets(replace(opened, passphrase=""))
     _update_destination(
         destination,

@@ -11,8 +11,10 @@ from clusters.core.backups.key_file import MARKER_FILE
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.engine.backups.destination_client import create_client
+from clusters.engine.backups.kept_keys import find_kept_key
 from clusters.models import Place
 from clusters.models.encryption import DecryptionError, decrypt_fields
+from clusters.models.kept_key import KeptSecrets
 
 
 def check_destination(encrypted: str) -> None:
@@ -27,16 +29,17 @@ def check_destination(encrypted: str) -> None:
         ) from error
     destination = Place().seal_secrets(DestinationSecrets(**settings["secrets"]))
     destination.address = DestinationAddress(**settings["where"])
+    kept = [KeptSecrets(**one) for one in settings.get("kept", ())]
     try:
-        _check(destination)
+        _check(destination, kept)
     except BackendError as error:
         if error.code != UNSUPPORTED:
             raise
         destination.rejects_checksums = True  # as a sync would
-        _check(destination)
+        _check(destination, kept)
 
 
-def _check(destination: Place) -> None:
+def _check(destination: Place, kept: list[KeptSecrets]) -> None:
     files = create_client(destination)  # it tests whether a folder is writable
     location, secrets = destination.address, destination.secrets
     is_set_up = files.has_file(MARKER_FILE)
@@ -47,6 +50,8 @@ def _check(destination: Place) -> None:
         )
     else:
         files.list_paths()
+    if find_kept_key(destination, files, kept):
+        return
     if is_set_up:
         files.initialize(secrets.passphrase, is_known=True)
     elif key_file := files.read_key_file():  # only the marker is lost

@@ -7,15 +7,13 @@ from datetime import UTC, datetime
 
 from django.db.models import Count, Max, Q, Sum
 
-from clusters.core.alerts.conditions import join_sentences
-from clusters.core.backups.key_file import KEY_FILE_IN_USE, KeyState
 from clusters.core.backups.sas_tokens import sas_expiry
 from clusters.core.errors import NotFoundError, Problem, advisory_problem
-from clusters.core.text import Text, say
+from clusters.core.text import say
 from clusters.core.tls_state import TlsMode
-from clusters.models import Cluster, Host, KeyCopy, Place, PlaceCopy, Snapshot
+from clusters.models import Cluster, Host, KeptKey, KeyCopy, Place, PlaceCopy, Snapshot
 from clusters.models.audit import AuditEntry, Outcome
-from clusters.models.change_log import SegmentCopy, load_window
+from clusters.models.change_log import load_window
 from clusters.models.damaged_copies import load_damaged_copies
 from clusters.models.machines import machine_key
 from clusters.queries.texts import translate, translate_stored
@@ -58,6 +56,16 @@ class DestinationRow:
     machine_identity: bool = False
     sas_expires_at: datetime | None = None
     faulty_files: tuple[str, ...] = ()
+    has_other_key: bool = False
+
+    @property
+    def other_key_warning(self) -> str:
+        text = say(
+            "Some copies there were encrypted with a key that this destination lacks. "
+            "They cannot be read without the key of the panel that wrote them, even "
+            "with the passphrase."
+        )
+        return translate(text) if self.has_other_key else ""
 
     @property
     def credentials_note(self) -> str:
@@ -145,27 +153,22 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
 
 
 def removal_warnings(
-    destination: Place, key: KeyState | None = None
+    destination: Place, *, loses_key: bool = False
 ) -> Iterator[Problem]:
-    """Yield what the panel would lose with the destination.
-
-    Without a `key` from a new check, judge by the last sync.
-    """
+    """Yield what the panel would lose with the destination."""
     copies = PlaceCopy.objects.usable()
     remote = Snapshot.objects.fetchable().filter(deleted_at=None)
     only_here = remote.exclude(
         pk__in=copies.exclude(place=destination).values("snapshot")
     )
-    count, key = only_here.count(), key or _recall_key_state(destination)
-    key_loss = _describe_key_loss(destination, key, has_only_copies=bool(count))
-    if count:
+    if count := only_here.count():
         text = say(
             "Snapshots that only {name} has: {count}. The panel cannot restore them "
             "until you add the destination again.",
             name=destination.name,
             count=count,
         )
-        if key_loss:
+        if loses_key:
             text = say(
                 "Snapshots that only {name} has: {count}. Without the key, they are "
                 "lost.",
@@ -173,69 +176,21 @@ def removal_warnings(
                 count=count,
             )
         yield advisory_problem("accept", "only_copies", text)
-    if key_loss:
-        yield Problem(field="accept", code="only_key", text=key_loss, can_accept=True)
-    elif _is_untested(destination) and key is KeyState.SAFE:
-        text = say(
-            "The key file of {name} was not tested with the passphrase. If it is "
-            "damaged, the removal deletes the only key. To test it, run a repair "
-            "(etcdpanel destination repair {name} --passphrase-file FILE).",
-            name=destination.name,
-        )
-        yield advisory_problem("accept", "only_key", text)
 
 
-def _is_untested(destination: Place) -> bool:
-    """An earlier release stored the key file without decrypting it."""
-    is_untested = destination.is_encrypted and not destination.is_key_file_tested
-    return is_untested and _has_known_copies(destination)
-
-
-def _has_known_copies(destination: Place) -> bool:
-    known = (PlaceCopy.objects.usable(), SegmentCopy.objects.usable(), KeyCopy.objects)
-    return any(rows.filter(place=destination).exists() for rows in known)
-
-
-def _recall_key_state(destination: Place) -> KeyState:
-    # With these errors, the sync has read the key file.
-    is_read = destination.code in {"", "place_full", "snapshot_damaged"}
-    is_safe = is_read or destination.code.startswith("copy_")
-    if is_safe or not destination.is_encrypted:
-        return KeyState.SAFE
-    is_needed = destination.code == KEY_FILE_IN_USE
-    return KeyState.ONLY_HERE if is_needed else KeyState.UNCONFIRMED
-
-
-def _describe_key_loss(
-    destination: Place, key: KeyState, *, has_only_copies: bool
-) -> Text | None:
-    if key is KeyState.ONLY_HERE:
-        loss = say(
-            "{name} has copies that need the panel's key, but its key file is missing "
-            "or is not the panel's. The removal deletes that key. Unless you have its "
-            "file elsewhere, nobody can read these copies again, even with the "
-            "passphrase.",
-            name=destination.name,
-        )
-        advice = say(
-            "To keep them, repair the destination first (etcdpanel destination repair "
-            "{name}).",
-            name=destination.name,
-        )
-        if destination.code == KEY_FILE_IN_USE:
-            advice = say("Keep the destination until you no longer need them.")
-        return join_sentences(loss, advice)
-    if key is KeyState.SAFE or (key is KeyState.UNUSED and not has_only_copies):
-        return None
-    if not _has_known_copies(destination):
-        return None
-    return say(
-        "The panel cannot confirm that {name} still has its key file. If that file is "
-        "lost, the removal deletes the only key, and nobody can read the copies again, "
-        "even with the passphrase. If you need them, make the destination usable "
-        "first.",
+def kept_key_warning(destination: Place) -> Problem:
+    text = say(
+        "The panel cannot confirm that {name} has an intact key file, so it keeps the "
+        "key. The key may now exist only in this panel. To write the key file back, "
+        "add the destination again with the same passphrase.",
         name=destination.name,
     )
+    return advisory_problem("accept", "only_key", text)
+
+
+def has_kept_key(name: str) -> bool:
+    """Return whether a key is kept for the address of a destination."""
+    return KeptKey.at_address_of(find_destination(name)).exists()
 
 
 def find_destination(name: str) -> Place:
@@ -297,6 +252,7 @@ def _row(destination: Place) -> DestinationRow:
         waiting=Snapshot.copyable().exclude(copies__place=destination).count()
         + len(coming.union(destination.files_to_repair or ())),
         faulty_files=tuple(sorted(faulty)),
+        has_other_key=destination.has_other_key,
         looked_at=destination.looked_at,
         created_at=destination.created_at,
     )

@@ -19,10 +19,11 @@ from clusters.actions.backups.destinations import (
     approve_archives,
 )
 from clusters.actions.backups.new_destination import add_tested_destination
-from clusters.core.backups.key_file import KeyState
 from clusters.core.errors import BackendError, LimitError, SpecError
+from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.destinations import (
     find_destination,
+    has_kept_key,
     passphrase_entered_by,
     removal_warnings,
 )
@@ -130,40 +131,33 @@ def change_key(request: HttpRequest, name: str) -> HttpResponse:
 @requires(actions.remove_destination)
 def remove(request: HttpRequest, name: str) -> HttpResponse:
     """Show what is kept, and remove the destination once its name is typed."""
+    warnings = removal_warnings(find_destination(name))
+    context: dict[str, object] = {
+        "place": queries.destination_row(name),
+        "warnings": [translate(one.text) for one in warnings],
+        "has_kept_key": has_kept_key(name),
+    }
     if request.method != "POST":
-        return _render_removal(request, name)
+        return render(request, "destinations/remove.html", context)
     try:
-        actions.remove_destination(
-            get_actor(request),
-            name,
-            confirm=request.POST.get("confirm", "").strip(),
-            accept=request.POST.getlist("accept"),
-        )
+        with collect_advisory() as reported:
+            actions.remove_destination(
+                get_actor(request),
+                name,
+                confirm=request.POST.get("confirm", "").strip(),
+                accept=request.POST.getlist("accept"),
+            )
     except SpecError as error:
-        return _render_removal(request, name, error)
+        context["wrong"] = error_context(error)["what"]
+        return render(
+            request, "destinations/remove.html", context, status=error_status(error)
+        )
     message = _("Removed {name} from the panel.").replace("{name}", name)
     messages.success(request, message)
+    for warning in reported:
+        if warning.code == "only_key":
+            messages.warning(request, translate(warning.text))
     return redirect("places")
-
-
-def _render_removal(
-    request: HttpRequest, name: str, error: SpecError | None = None
-) -> HttpResponse:
-    """The warnings of a refusal come from a new check, so they replace the others."""
-    problems = error.problems if error else ()
-    refused = [one for one in problems if one.can_accept]
-    key = KeyState.ONLY_HERE if any(not one.is_advisory for one in refused) else None
-    found = (*removal_warnings(find_destination(name), key), *refused)
-    warnings = {one.code: translate(one.text) for one in found}
-    context = {
-        "place": queries.destination_row(name),
-        "key_loss": warnings.pop("only_key", ""),
-        "warnings": warnings.values(),
-        "is_refused": bool(refused),
-        "wrong": error_context(error)["what"] if error and not refused else "",
-    }
-    status = error_status(error) if error else HTTPStatus.OK
-    return render(request, "destinations/remove.html", context, status=status)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])

@@ -19,6 +19,7 @@ from clusters.models import (
     ChangeSegment,
     Cluster,
     Installation,
+    KeptKey,
     Place,
     Snapshot,
     SnapshotSchedule,
@@ -68,7 +69,7 @@ class StoryPanel:
         other, home = self.folder / "other", self.settings.PANEL_HOME
         self.settings.PANEL_HOME = other / "home"
         with transaction.atomic():
-            for model in (Place, Snapshot, ChangeSegment, SnapshotSchedule):
+            for model in (KeptKey, Place, Snapshot, ChangeSegment, SnapshotSchedule):
                 model.objects.all().delete()
             # Without the rows that refer to it, which the rollback keeps anyway.
             Cluster.objects.all()._raw_delete("default")

@@ -64,19 +64,13 @@ def copy_of(story, index=0):
     return story.vault / f"{story.originals[index].path}.age"
 
 
-def add_again(story):
-    actions.remove_destination(ACTOR, "vault", confirm="vault", accept=["only_key"])
-    story._add_destination()
-    story.sync()
-
-
 def codes():
     return {one.code for one in queries.cluster_page("a").warnings}
 
 
 def test_nothing_is_written_under_a_key_that_the_destination_lacks(story):
     story.unmount()
-    add_again(story)
+    story.add_again()
     files = open_destination(Place.objects.get())  # as the recorder holds it
     story.remount()
     before = read_all(story.vault)
@@ -90,7 +84,7 @@ def test_nothing_is_written_under_a_key_that_the_destination_lacks(story):
     with pytest.raises(BackendError, match="differs"):
         files.save_segment(story.uuid, "name", b"changes")
     assert read_all(story.vault) == before
-    add_again(story)
+    story.add_again()
     assert all(map(Destination(story.vault).can_restore, story.originals))
 
 
@@ -151,7 +145,7 @@ def test_known_damage_is_checked_again_when_a_destination_returns(story, is_put_
     if is_put_back:
         copy_of(story).write_bytes(intact)
 
-    add_again(story)
+    story.add_again()
     story.sync()
 
     found = queries.snapshot_list()[0][0].availability

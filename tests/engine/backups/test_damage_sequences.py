@@ -14,7 +14,6 @@ import uuid
 from collections import Counter
 from contextlib import suppress
 from datetime import UTC, datetime
-from functools import partial
 
 import pytest
 
@@ -26,11 +25,12 @@ from clusters.core.advice.backups import judge_backups
 from clusters.core.backups.change_log import GapReason, Segment, name_log
 from clusters.core.backups.drill import DrillReport
 from clusters.core.backups.restore_settings import RestoreSettings
-from clusters.core.errors import BackendError, PanelError, SpecError
+from clusters.core.errors import BackendError, PanelError
 from clusters.engine.backups.copy_inspection import CopyInspector, open_read_only
 from clusters.etcd.compat import etcdrpc
 from clusters.models import (
     ChangeSegment,
+    KeptKey,
     Place,
     Snapshot,
     SnapshotSchedule,
@@ -214,25 +214,14 @@ class Story(StoryPanel):
             self.unnoticed.discard(local.get(row.path.removeprefix("snapshots/")))
 
     def add_again(self, folder=None):
-        stored = Destination(self.vault)
-        at_risk = stored.list_opened_only_by(Place.objects.get().secrets.identity)
-        has_consented = self._remove_destination()
-        assert has_consented or not at_risk, f"the only key of {at_risk} is discarded"
+        key = Place.objects.get().secrets.identity
+        at_risk = Destination(self.vault).list_opened_only_by(key)
+        actions.remove_destination(ACTOR, "vault", confirm="vault")
+        kept = {one.identity for one in KeptKey.load_all()}
+        assert key in kept or not at_risk, f"the only key of {at_risk} is discarded"
         self.vault = folder or self.vault
         self._add_destination()
         self.sync()
-
-    def _remove_destination(self):
-        """Return whether the panel asked for consent to the loss of its key."""
-        remove = partial(actions.remove_destination, ACTOR, "vault", confirm="vault")
-        try:
-            remove()
-        except SpecError as error:
-            if "only_key" not in {one.code for one in error.problems}:
-                raise
-            remove(accept=["only_key"])
-            return True
-        return False
 
     def new_panel(self):
         """Restore by name on an empty panel, which must warn of newer data."""

@@ -2,25 +2,33 @@
 
 import shutil
 import threading
+import uuid
 from dataclasses import replace
+from urllib.parse import urlencode
 
 import pytest
+from django.contrib.auth.models import User
 
 from clusters import actions, queries
-from clusters.actions.backups import destination_removal, listing
+from clusters.actions.backups import destination_removal
 from clusters.actions.backups.destination_repair import repair_destination
 from clusters.actions.backups.destinations import approve_archives
 from clusters.actions.takeover import mark_restored
 from clusters.backups import encryption
 from clusters.backups.destination import SnapshotDestination, encode_marker
 from clusters.backups.repairable_destination import RepairableDestination
-from clusters.core.backups.destinations import DestinationSecrets
+from clusters.core.backups.destinations import (
+    DestinationAddress,
+    DestinationRequest,
+    DestinationSecrets,
+)
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import Manifest
-from clusters.core.errors import BackendError, SpecError, Unavailable
+from clusters.core.errors import BackendError, PanelError, Unavailable
 from clusters.core.text import quote
 from clusters.engine.backups.destination_sync import open_destination
-from clusters.models import AuditEntry, Place, Snapshot
+from clusters.models import AuditEntry, KeptKey, Place, Snapshot
+from clusters.models.reencryption import reencrypt_all
 from clusters.queries.advisory import collect_advisory
 from tests.engine.backups import test_faulty_copies as faulty
 from tests.engine.backups.test_destination_sync import sync_destinations
@@ -47,7 +55,27 @@ def sync():
 
 
 def remove(*accept):
-    actions.remove_destination(ACTOR, "vault", confirm="vault", accept=accept)
+    """Return the warnings by their codes."""
+    with collect_advisory() as warnings:
+        actions.remove_destination(ACTOR, "vault", confirm="vault", accept=accept)
+    return {one.code: str(one.text) for one in warnings}
+
+
+def add_again(folder, passphrase=PASSPHRASE):
+    where = DestinationAddress(address=str(folder))
+    secrets = DestinationSecrets(passphrase=passphrase)
+    request = DestinationRequest(name="vault", where=where, secrets=secrets)
+    actions.add_destination(ACTOR, request)
+    return sync()
+
+
+def assert_recovered():
+    """The snapshot is fetched, and a new panel could read it too."""
+    assert (sync().usable, KeptKey.objects.count()) == (True, 0)
+    actions.fetch_snapshot(ACTOR, Snapshot.objects.get().pk)
+    sync_destinations()
+    assert queries.snapshot_list()[0][0].is_here
+    assert is_readable_with(PASSPHRASE)
 
 
 def expire(vault):
@@ -190,58 +218,104 @@ def test_archived_copies_never_count_as_keyless(vault, monkeypatch, archived):
         lambda files, path: refuse() if path.endswith(archived) else read(files, path),
     )
     expire(vault)
-    with pytest.raises(SpecError, match="key"):
-        remove()
-    sync()
+    remove()
+    add_again(vault)
     assert (vault / KEY_FILE).exists() == (archived == ".db.age")
+    assert KeptKey.objects.exists() == (archived == ".age")
 
 
-@pytest.mark.parametrize(
-    ("fault", "is_synced"),
-    [(name, False) for name in KEY_FAULTS | LASTING_FAULTS]
-    + [(name, True) for name in LASTING_FAULTS],
-)
-def test_the_only_key_is_deleted_only_with_consent(vault, fault, is_synced):
+@pytest.mark.parametrize("fault", KEY_FAULTS | LASTING_FAULTS)
+def test_the_only_key_is_deleted_with_consent(vault, fault):
     drop_original()
     (KEY_FAULTS | LASTING_FAULTS)[fault](vault)
-    if is_synced:
-        assert not sync().usable
-    with pytest.raises(SpecError) as refused:
-        remove("only_copies")
-    assert [(p.code, p.can_accept) for p in refused.value.problems] == [
-        ("only_key", True)
-    ]
-    assert Place.objects.exists()
 
-    with collect_advisory() as warnings:
-        remove("only_key")
+    warnings = remove("only_key")
 
-    assert not Place.objects.exists()
-    assert "they are lost" in str(warnings[0].text)
+    assert (Place.objects.count(), KeptKey.objects.count()) == (0, 0)
+    assert list(warnings) == ["only_copies"]
+    assert "they are lost" in warnings["only_copies"]
     entry = AuditEntry.objects.get(action="destination.remove", outcome="succeeded")
     assert entry.new == {"accepted": "only_key"}
 
 
+@pytest.mark.parametrize("is_moved", [False, True])
+@pytest.mark.parametrize("fault", [*KEY_FAULTS.values(), swap_key_file])
+def test_a_kept_key_is_written_back(vault, fault, is_moved):
+    drop_original()
+    key_file = (vault / KEY_FILE).read_bytes()
+    fault(vault)
+    assert "keeps the key" in remove("only_copies")["only_key"]
+    folder = vault.rename(vault.with_name("moved")) if is_moved else vault
+
+    assert add_again(folder).usable
+
+    assert (folder / KEY_FILE).read_bytes() == key_file
+    assert_recovered()
+
+
+@pytest.mark.parametrize(
+    ("entered", "code"),
+    [("not the same", "passphrase_wrong"), ("", "passphrase_missing")],
+)
+def test_a_wrong_passphrase_changes_nothing(vault, entered, code):
+    drop_original()
+    expire(vault)
+    remove()
+    before = contents(vault)
+    assert add_again(vault, entered).code == code
+    assert (remove(), contents(vault)) == ({}, before)
+    add_again(vault)
+    assert_recovered()
+
+
+def test_the_key_outlasts_refused_writes_and_another_removal(vault, monkeypatch):
+    drop_original()
+    expire(vault)
+    with monkeypatch.context() as patch:
+        patch.setattr(RepairableDestination, "replace_key_file", refuse)
+        remove()
+        assert not add_again(vault).usable
+        assert "only_key" in remove()
+    assert KeptKey.objects.count() == 1
+    add_again(vault)
+    assert_recovered()
+
+
+def test_a_mount_point_does_not_use_up_the_kept_key(vault):
+    drop_original()
+    expire(vault)
+    unmount(vault)
+    remove()
+    assert add_again(vault).usable
+    assert not remove()
+    shutil.rmtree(vault)
+    vault.with_name("disk").rename(vault)
+    add_again(vault)
+    assert_recovered()
+
+
+@pytest.mark.parametrize("is_known_at_removal", [True, False])
+def test_a_kept_key_outlasts_a_new_secret_key(vault, settings, is_known_at_removal):
+    drop_original()
+    expire(vault)
+    old = settings.SECRET_KEY
+    settings.SECRET_KEY = old if is_known_at_removal else "new"
+    assert "only_key" in remove()
+    reencrypt_all("new", [old])
+    settings.SECRET_KEY, settings.PANEL_PREVIOUS_KEYS = "new", []
+    add_again(vault)
+    assert_recovered()
+
+
 @pytest.mark.parametrize("fault", MARKER_FAULTS)
-def test_a_removal_needs_no_consent_while_the_key_file_is_there(vault, fault):
+def test_no_key_is_kept_while_the_key_file_is_there(vault, fault):
     MARKER_FAULTS[fault](vault)
     Place.objects.update(code="place_silent")  # the last sync
-    remove()
-    assert not Place.objects.exists()
-
-
-def test_a_removal_needs_no_consent_without_copies(vault):
-    actions.approve_destination(ACTOR, "vault", approved=False)
-    sync()
-    for copies in (Place.objects.get().copies, Place.objects.get().segment_copies):
-        copies.all().delete()
-    shutil.rmtree(vault)
-    remove()
-    assert not Place.objects.exists()
+    assert (remove(), KeptKey.objects.count()) == ({}, 0)
 
 
 @pytest.mark.parametrize("how", ["refuses", "hangs"])
-def test_a_destination_that_cannot_be_read_needs_consent(vault, monkeypatch, how):
+def test_the_key_of_a_destination_that_cannot_be_read_is_kept(vault, monkeypatch, how):
     is_over = threading.Event()
 
     def read(_):
@@ -251,77 +325,95 @@ def test_a_destination_that_cannot_be_read_needs_consent(vault, monkeypatch, how
 
     monkeypatch.setattr(RepairableDestination, "read_key_file", read)
     monkeypatch.setattr(destination_removal, "_READ_SECONDS", 0.2)
-    with pytest.raises(SpecError, match="cannot confirm"):
-        remove()
+    assert (list(remove()), KeptKey.objects.count()) == (["only_key"], 1)
     is_over.set()
 
 
-@pytest.mark.django_db(transaction=True)
-def test_a_removal_has_a_worker_write_the_key_file_back(vault, monkeypatch):
-    monkeypatch.setattr(listing, "has_external_broker", lambda: True)
-    monkeypatch.setattr(
-        listing, "enqueue_destination_sync", lambda _: sync_destinations()
-    )
-    key_file = (vault / KEY_FILE).read_bytes()
-    expire(vault)
+@pytest.mark.parametrize("has_stored_file", [True, False])
+def test_the_key_of_an_earlier_release_is_kept(vault, has_stored_file):
+    drop_original()
+    place = Place.objects.get()
+    place.is_key_file_tested = False
+    if not has_stored_file:
+        place.seal_secrets(replace(place.secrets, locked_identity=""))
+        expire(vault)
+    place.save()
+    assert "only_key" in remove()
+    if not add_again(vault).usable:
+        repair_destination(ACTOR, "vault", passphrase=PASSPHRASE, new_key_file=True)
+    assert_recovered()
+    assert Place.objects.get().is_key_file_tested
+
+
+def test_a_kept_key_is_deleted_with_consent(vault, admin_client):
+    vault.rename(vault.with_name("disk"))
     remove()
-    assert (Place.objects.exists(), (vault / KEY_FILE).read_bytes()) == (
-        False,
-        key_file,
-    )
+    assert not add_again(vault).usable
+    assert "key of an earlier destination" in admin_client.get(REMOVAL).text
+    operator = replace(ACTOR, user=User.objects.create_user("olga"))
+    with pytest.raises(PanelError, match="dmin"):  # it was approved for CA keys
+        actions.remove_destination(
+            operator, "vault", confirm="vault", accept=["only_key"]
+        )
+    remove("only_key")
+    assert not KeptKey.objects.exists()
+    assert AuditEntry.objects.filter(new__accepted="only_key").count() == 1
 
 
-@pytest.mark.parametrize("fault", [expire, swap_key_file])
-def test_the_advice_of_a_refusal_keeps_the_key(vault, fault):
-    key_file = (vault / KEY_FILE).read_bytes()
-    fault(vault)
-    with pytest.raises(SpecError, match="etcdpanel destination repair vault"):
-        remove()
-    sync_destinations()
-    needed = {"passphrase": PASSPHRASE} if fault is swap_key_file else {}
-    repair_destination(ACTOR, "vault", **needed)
-    sync_destinations()
-    remove()
-    assert (vault / KEY_FILE).read_bytes() == key_file
-
-
-def test_an_untested_key_file_is_an_advisory_warning(vault):
-    Place.objects.update(is_key_file_tested=False)
-    page = replace(ACTOR, asks_acceptance=True)
-    with pytest.raises(SpecError, match="was not tested"):
-        actions.remove_destination(page, "vault", confirm="vault")
-    with collect_advisory() as warnings:
-        remove()
-    assert [one.code for one in warnings] == ["only_key"]
-
-
-def test_the_page_asks_for_consent_after_its_own_check(vault, admin_client):
+@pytest.mark.parametrize("entered", [PASSPHRASE, ""])
+def test_copies_without_any_key_are_reported(vault, manage, admin_client, entered):
     drop_original()
     expire(vault)
-    assert "only_key" not in admin_client.get(REMOVAL).text
-    page = admin_client.post(REMOVAL, {"confirm": "vault"})
-    assert 'value="only_key"' in page.text
-    assert "add the destination again" not in page.text
-    assert Place.objects.exists()
-    admin_client.post(REMOVAL, {"confirm": "vault", "accept": "only_key"})
-    assert not Place.objects.exists()
+    remove("only_key")
+    Snapshot.objects.all().delete()
+    row = add_again(vault, entered)
+    assert (row.usable, row.has_other_key) == (True, True)
+    assert "cannot be read without the key" in manage("list_destinations").out
+    assert "cannot be read without the key" in admin_client.get("/destinations/").text
+    for file in vault.glob("*/*.db.age"):
+        file.unlink()
+    assert not sync().has_other_key
 
 
-def test_rest_asks_for_consent(vault, admin_client):
+def test_copies_beside_another_key_file_are_read_in_another_folder(vault):
+    drop_original()
     expire(vault)
-    path = "/api/v1/destinations/vault/?confirm=vault"
-    refused = admin_client.delete(path)
-    assert (refused.status_code, "only_key" in refused.text) == (400, True)
-    assert admin_client.delete(f"{path}&accept=only_key").status_code == 204
+    remove()
+    moved = shutil.copytree(vault, vault.with_name("moved"))
+    where = DestinationAddress(address=str(vault))
+    other = SnapshotDestination(where, DestinationSecrets())
+    other.initialize(PASSPHRASE, is_known=False)
+    other.save_keys(str(uuid.uuid4()), {})
+    key_file = (vault / KEY_FILE).read_bytes()
+    assert add_again(vault).has_other_key
+    assert (vault / KEY_FILE).read_bytes() == key_file
+    remove()
+    add_again(moved)
+    assert_recovered()
 
 
-def test_the_command_asks_for_consent(vault, manage):
+@pytest.mark.parametrize("consents", [False, True])
+@pytest.mark.parametrize("interface", ["page", "REST", "command"])
+def test_each_interface_removes_and_reports(
+    vault, admin_client, manage, interface, consents
+):
     expire(vault)
-    command = ("remove_destination", "vault", "--confirm", "vault")
-    refused = manage(*command)
-    assert (refused.code, "--accept only_key" in refused.err) == (2, True)
-    assert manage(*command, "--accept", "only_key").code == 0
+    values = {"confirm": "vault"} | ({"accept": "only_key"} if consents else {})
+    if interface == "page":
+        assert 'value="only_key">' in admin_client.get(REMOVAL).text
+        told = admin_client.post(REMOVAL, values, follow=True).text
+    elif interface == "REST":
+        answer = admin_client.delete(f"/api/v1/destinations/vault/?{urlencode(values)}")
+        assert answer.status_code == 204
+        told = str(answer.headers)
+    else:
+        flags = (f"--{name}={value}" for name, value in values.items())
+        done = manage("remove_destination", "vault", *flags)
+        assert done.code == 0
+        told = done.err
     assert not Place.objects.exists()
+    assert KeptKey.objects.exists() != consents
+    assert ("only_key" in told or "keeps the key" in told) != consents
 
 
 def test_what_a_new_panel_cannot_open_is_not_shown_as_copied(vault, admin_client):

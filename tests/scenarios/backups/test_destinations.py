@@ -107,10 +107,21 @@ def test_the_key_outlasts_an_expiry_rule_and_a_removal(discovery_panel, name, tm
                 lambda: KEY_FILE in {f["path"] for f in obstore.list(bucket).collect()}
             )
             until(lambda: driven.get(path)["usable"])
+            # With a wrong secret key, the panel cannot repair the next loss.
+            keys = {"access_key": KEY.access_key, "secret_key": "wrong"}
+            driven.ask("PATCH", path, keys)
+            until(lambda: driven.get(path)["code"] == "place_refused")
             obstore.delete(bucket, [MARKER_FILE, KEY_FILE])
         finally:
             removal = driven.ask("DELETE", f"{path}?confirm=offsite")
         assert removal[0] == 204, removal
+        wrong = destination_body(url) | {"passphrase": "not the same"}
+        driven.ask("POST", "/destinations/", wrong)
+        until(lambda: driven.get(path)["code"] == "passphrase_wrong")
+        driven.ask("DELETE", f"{path}?confirm=offsite")
+        assert KEY_FILE not in {f["path"] for f in obstore.list(bucket).collect()}
+        add_destination(driven, url)
+        driven.ask("DELETE", f"{path}?confirm=offsite")
         assert bytes(obstore.get(bucket, KEY_FILE).bytes()) == key_file
         with another_panel(tmp_path / "new") as fresh:
             add_destination(fresh, url)

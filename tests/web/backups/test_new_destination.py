@@ -1,8 +1,10 @@
 """The form's test of a new destination, through a real broker and a worker's thread."""
 
+import base64
 import os
 import socket
 import subprocess
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from functools import partial
@@ -13,11 +15,12 @@ from django.db import connection
 from redis import Redis
 
 from clusters.backups.destination import encode_marker
-from clusters.backups.encryption import new_identity
+from clusters.backups.encryption import encrypt_stream, new_identity
 from clusters.backups.repairable_destination import RepairableDestination
+from clusters.core.backups.destinations import DestinationSecrets
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.engine.backups import new_destination
-from clusters.models import Place
+from clusters.models import KeptKey, Place
 from clusters.models.audit import AuditEntry
 from tests.api.servers import Broker
 from tests.cloud.azurite import ACCOUNT_KEY, azurite_server, container_sas
@@ -140,6 +143,22 @@ def test_a_used_destination_needs_its_own_passphrase(
     assert advice in refusal(add(visitor, tmp_path, typed), field)
     assert add(visitor, tmp_path, used).redirect_url == "/destinations/"
     assert {file: file.read_bytes() for file in tmp_path.iterdir()} == before
+
+
+@pytest.mark.usefixtures("worker")
+def test_copies_with_a_kept_key_need_its_passphrase(visitor, tmp_path):
+    identity = new_identity()
+    locked = base64.b64encode(lock_quickly(identity, PASSPHRASE)).decode()
+    secrets = DestinationSecrets(identity=identity, locked_identity=locked)
+    KeptKey.keep(Place(where={"address": str(tmp_path)}).seal_secrets(secrets))
+    (folder := tmp_path / str(uuid.uuid4())).mkdir()
+    (folder / "tls-keys.age").write_bytes(b"".join(encrypt_stream([b"{}"], identity)))
+    (tmp_path / MARKER_FILE).write_bytes(encode_marker(is_encrypted=True))
+
+    wrong = add(visitor, tmp_path, "not the same")
+    assert "was set up with" in refusal(wrong, "passphrase")
+    assert add(visitor, tmp_path, PASSPHRASE).redirect_url == "/destinations/"
+    assert not (tmp_path / KEY_FILE).exists()
 
 
 def test_nothing_is_added_without_a_worker(visitor, broker, tmp_path):
