@@ -11,7 +11,8 @@ _REMOVE_NODE = 1
 # Fields of InternalRaftRequest: put, delete, txn, lease grant and lease revoke.
 _WRITES = frozenset({4, 5, 6, 8, 9})
 _AUTH_REQUESTS = range(1000, 1300)
-_AUTHENTICATE = 1012
+# These pass through Raft, but only read: login, status, users and roles.
+_AUTH_READS = frozenset({1012, 1013, 1102, 1106, 1107, 1202})
 # Only a v2 request has it. Before 3.6, a member publishes its URLs with one.
 _V2_FIELD = 2
 
@@ -86,7 +87,7 @@ def _read_content(entry: bytes) -> bytes:
 
 
 def _is_write(request: bytes) -> bool:
-    fields = {number for number, _ in iter_fields(request)} - {_AUTHENTICATE}
+    fields = {number for number, _ in iter_fields(request)} - _AUTH_READS
     return _V2_FIELD not in fields and any(
         number in _WRITES or number in _AUTH_REQUESTS for number in fields
     )
