@@ -115,6 +115,10 @@ class World:
         """Damage the WAL in the instance's volume, which fails every later start."""
         self._send_control("damage", instance)
 
+    def restore_by_hand(self, instance: str) -> None:
+        """Replace a member's data with that of a new cluster of one member."""
+        self._send_control("restore_by_hand", instance)
+
     def force_new_cluster(self, instance: str) -> None:
         """Make the member a cluster of its own, with the data that it has."""
         self._send_control("force_new_cluster", instance)

@@ -34,7 +34,7 @@ def has_own_writes(
     """
     for other in serving:
         if other.cluster_id != unlisted.cluster_id:
-            return False  # a restore has replaced its data
+            return None  # a restore, perhaps of a snapshot that lacks its last writes
         fork = unlisted.forced_out.get(other.member_id)
         if fork := fork or other.forced_out.get(unlisted.member_id):
             return unlisted.last_write >= fork

@@ -99,6 +99,21 @@ class FoundResources:
         members = {n: one for n, one in self.members.items() if n not in names}
         return replace(self, members=members)
 
+    def without_foreign_reports(self, known_id: str) -> Self:
+        """Drop recorded members' answers from other clusters if the known one answers.
+
+        Such a member was restored by hand, and its list says nothing about the others.
+        """
+        if all(as_hex(report.cluster_id) != known_id for report in self.reports):
+            return self
+        foreign = {
+            name: replace(one, report=None)
+            for name, one in self.members.items()
+            if one.is_recorded and one.report and one.report.cluster_id
+            if as_hex(one.report.cluster_id) != known_id
+        }
+        return replace(self, members={**self.members, **foreign})
+
     def without_member_lists(self) -> Self:
         """Drop what etcd says about membership, so that no member has left."""
         members = {

@@ -167,7 +167,8 @@ def compare_with_hosts(
         found = inventory.inspect(reports)
     except BackendError:
         return Comparison()
-    result = _compare(inventory, found, exempt)
+    known_id = as_hex(get_expected_cluster_id(cluster, spec))
+    result = _compare(inventory, found.without_foreign_reports(known_id), exempt)
     unchanged = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
     return result if unchanged.exists() else Comparison()
 

@@ -69,6 +69,12 @@ class Control:
         data.initial = {data.name: data.initial[data.name]}
         data.ids = {data.name: data.member_id}
 
+    def restore_by_hand(self, name: str) -> None:
+        """Make the member a cluster of its own with another ID, as etcdutl does."""
+        self.force_new_cluster(name)
+        data = self.engine.volumes[self.engine.instances[name].volume].data
+        data.cluster_id, data.forced_out = data.cluster_id ^ 1, ()
+
     def wipe(self, volume: str) -> None:
         with self.pretence.lock:
             self.engine.volumes[volume].data = None

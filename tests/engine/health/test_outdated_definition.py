@@ -9,6 +9,8 @@ from clusters.core.errors import ConflictError
 from clusters.core.spec import UNCHECKED_VOLUME_DAYS
 from clusters.engine import failpoints, sweep, wiring
 from clusters.engine.health import full_check
+from clusters.engine.health.membership_check import Comparison, compare_with_hosts
+from clusters.engine.hosts.inventory import Inventory
 from clusters.engine.operations import dispatch
 from clusters.engine.operations.step_runner import StepRunner
 from clusters.engine.steps import listed_check
@@ -378,3 +380,17 @@ def test_a_volume_that_cannot_be_compared_does_not_expire(cluster, world):
     assert expiring.endswith("7 days after the adoption: a-etcd2-data.")
     kept = actions.adopt_members(ACTOR, "a").old_data
     assert [old["days"] for old in kept] == [7, UNCHECKED_VOLUME_DAYS]
+
+
+def test_the_list_of_another_cluster_removes_no_member(cluster, world):
+    world.restore_by_hand("a-etcd1")
+    stop_member("a-etcd3")
+    assert compare_with_hosts(Inventory(cluster)) == Comparison()
+
+
+def test_the_data_that_a_restore_by_hand_left_out_does_not_expire(cluster, world):
+    for name in ("a-etcd2", "a-etcd3"):
+        stop_member(name)
+    world.restore_by_hand("a-etcd1")
+    running = compare_with_hosts(Inventory(cluster)).outdated.spec
+    assert [old.expires for old in running.old_data] == [False, False]
