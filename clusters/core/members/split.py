@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Self
 
 from clusters.core.alerts.conditions import join_sentences
+from clusters.core.etcd.topology import quorum
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.members.outdated import ALWAYS_ALLOWED, OutdatedDefinition
@@ -27,11 +28,14 @@ class Split:
 
     `volumes` are those of all sides, by member. `definition` is set if the stored one
     does not describe these members; a recovery needs it to find their data.
+    Unless it `is_reachable`, no side serves or can be read. It then counts as any other
+    lost cluster, and is only remembered in case its hosts return.
     """
 
     sides: tuple[tuple[str, ...], ...]
     volumes: Mapping[str, str]
     definition: OutdatedDefinition | None = None
+    is_reachable: bool = True
 
     @property
     def names(self) -> dict[str, str]:
@@ -60,7 +64,7 @@ class Split:
         )
 
     def blocks(self, kind: str) -> bool:
-        return kind not in _ALLOWED
+        return self.is_reachable and kind not in _ALLOWED
 
     def with_serving_first(self, serving: Collection[str]) -> Self:
         """Put first the side on which most members serve; a tie changes nothing."""
@@ -77,6 +81,7 @@ class Split:
             "sides": list(map(list, self.sides)),
             "volumes": dict(self.volumes),
             "definition": self.definition.as_json() if self.definition else None,
+            "is_reachable": self.is_reachable,
         }
 
     @classmethod
@@ -88,6 +93,7 @@ class Split:
             sides=tuple(map(tuple, stored["sides"])),
             volumes=stored["volumes"],
             definition=OutdatedDefinition.from_json(definition) if definition else None,
+            is_reachable=stored.get("is_reachable", True),
         )
 
 
@@ -102,7 +108,19 @@ def group_serving(reports: Mapping[str, MemberReport]) -> list[tuple[str, ...]]:
             group.append(name)
         else:
             groups.append([name])
-    return list(map(tuple, groups))
+    firsts = [reports[group[0]] for group in groups]
+    return [tuple(g) for g in groups if _has_own_quorum(reports[g[0]], firsts)]
+
+
+def _has_own_quorum(report: MemberReport, others: Iterable[MemberReport]) -> bool:
+    """Return whether it can serve without the members of the lists that lack it.
+
+    If not, it answered just before an ordinary removal.
+    """
+    voters = {member.id for member in report.members if not member.is_learner}
+    lists = ({m.id for m in other.members} for other in others if other is not report)
+    gone = {one for ids in lists if report.member_id not in ids for one in ids}
+    return len(voters - gone) >= quorum(len(voters))
 
 
 def _list_each_other(one: MemberReport, other: MemberReport) -> bool:

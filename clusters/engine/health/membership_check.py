@@ -54,7 +54,7 @@ class Comparison:
     @property
     def issues(self) -> tuple[HealthIssue, ...]:
         if self.split:
-            return (self.split.issue,)
+            return (self.split.issue,) if self.split.is_reachable else ()
         return (OUTDATED_ISSUE,) if self.outdated else ()
 
     def as_facts(self) -> ClusterHealthFacts:
@@ -78,7 +78,7 @@ def check_membership(
     has_reason = (
         len(instances) < len(expected)
         or any(len(report.members) > len(spec.peers) for report in reports.values())
-        or any(r.serves and find_unlisted(spec, r.members) for r in reports.values())
+        or _shows_unlisted(spec, reports)
         # Members with unknown CAs do not show their member list.
         or any(r.error == TlsFailure.UNKNOWN_AUTHORITY for r in reports.values())
         or provenance.find_unrecorded(cluster, instances)
@@ -90,15 +90,22 @@ def check_membership(
     earlier = Split.from_facts(previous)
     if found.split or not earlier:
         return found
+    serving = [name for name, report in reports.items() if report.serves]
     if earlier.definition and found.outdated:  # `observed` lacks the newer members
-        persists = not _is_rejoined(earlier, reports)
+        persists, is_reachable = not _is_rejoined(earlier, reports), True
     else:
         persists = _persists(earlier, spec, observed, reports)
-        earlier = earlier.with_readable_first(_find_readable(cluster, spec, observed))
+        readable = _find_readable(cluster, spec, observed)
+        earlier = earlier.with_readable_first(readable)
+        is_reachable = bool(readable or serving)
     if not persists:
         return found
-    serving = [name for name, report in reports.items() if report.serves]
+    earlier = replace(earlier, is_reachable=is_reachable)
     return replace(found, outdated=None, split=earlier.with_serving_first(serving))
+
+
+def _shows_unlisted(spec: ClusterSpec, reports: Mapping[str, MemberReport]) -> bool:
+    return any(r.serves and find_unlisted(spec, r.members) for r in reports.values())
 
 
 def _persists(
@@ -136,7 +143,8 @@ def _find_readable(
         member__cluster=cluster, facts__cause=DATA_DAMAGED
     )
     damaged = set(rows.values_list("member__name", flat=True))
-    return {m.name for m in spec.peers if observed.hosts[m.host].facts.usable} - damaged
+    usable = (m for m in spec.peers if observed.hosts[m.host].facts.usable)
+    return {m.name for m in usable if not _is_lost(spec, m, observed)} - damaged
 
 
 def _count_sides(split: Split, names: Collection[str]) -> int:
@@ -151,8 +159,8 @@ def compare_with_hosts(
 ) -> Comparison:
     """Return the differences; there are none if a host stops responding.
 
-    Without a health check's `reports`, etcd is not asked while all voters run. Unless
-    it `checks_instances`, no member that has an instance counts as unlisted.
+    While all voters run, etcd is only asked if a health check's `reports` lack one.
+    With `checks_instances` off, no member that has an instance counts as unlisted.
     """
     cluster, spec = inventory.cluster, inventory.spec
     exempt = _find_leaving(cluster)
@@ -161,20 +169,25 @@ def compare_with_hosts(
         exempt |= {m.name for m in spec.members if m.host not in inventory.hosts}
     running = {i.member for _, i in inventory.instances if i.state == RunState.RUNNING}
     has_reason = any(m.name not in exempt | running for m in spec.voters)
-    if not (has_reason or reports or inventory.unrecorded):
+    if not (has_reason or inventory.unrecorded or _shows_unlisted(spec, reports or {})):
         return Comparison()
     try:
         found = inventory.inspect(reports)
     except BackendError:
         return Comparison()
     known_id = as_hex(get_expected_cluster_id(cluster, spec))
-    result = _compare(inventory, found.without_foreign_reports(known_id), exempt)
+    found = found.without_foreign_reports(known_id)
+    result = _compare(inventory, found, exempt, finds_sides=checks_instances)
     unchanged = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
     return result if unchanged.exists() else Comparison()
 
 
 def _compare(
-    inventory: Inventory, found: FoundResources, exempt: Collection[str]
+    inventory: Inventory,
+    found: FoundResources,
+    exempt: Collection[str],
+    *,
+    finds_sides: bool,
 ) -> Comparison:
     everyone = _describe(inventory, found.without_member_lists())
     spec = everyone.spec if inventory.unrecorded else inventory.spec
@@ -183,7 +196,7 @@ def _compare(
         for name, one in found.members.items()
         if one.report and as_hex(one.report.cluster_id) == found.cluster_id
     }
-    sides = group_serving({n: r for n, r in reports.items() if n not in exempt})
+    sides = group_serving(reports) if finds_sides else []
     serves = any(report.serves for report in found.reports)
     unlisted = [m for m in find_unlisted(spec, found.listed) if m.name not in exempt]
     stored = Observation.objects.filter(cluster=inventory.cluster).first()

@@ -193,6 +193,7 @@ def preview_recovery(
         and (m.answers or m.name not in relocation.new_addresses)
     ]
     split = Split.from_facts(observed_facts(cluster))
+    split = split if split and split.is_reachable else None
     remaining = SurvivorSummary(
         serving=sum(member.serves for member in members),
         needed=needed,

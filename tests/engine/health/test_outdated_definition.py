@@ -394,3 +394,14 @@ def test_the_data_that_a_restore_by_hand_left_out_does_not_expire(cluster, world
     world.restore_by_hand("a-etcd1")
     running = compare_with_hosts(Inventory(cluster)).outdated.spec
     assert [old.expires for old in running.old_data] == [False, False]
+
+
+def test_checks_after_a_member_sync_inspect_no_instance(
+    forget, finish, change, monkeypatch
+):
+    stop_member(survivor_of(forget("shrink")))
+    assert repair(finish).code == CODE
+    observe_page()
+    assert change("align", keeps=True, confirm="a").state == "succeeded"
+    monkeypatch.delattr(Inventory, "inspect")
+    assert observe_page().verdict.state == "healthy"

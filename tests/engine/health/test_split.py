@@ -1,12 +1,18 @@
 """A cluster that has split is left alone, and its recovery saves every side."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError, SpecError
+from clusters.core.members.split import group_serving
+from clusters.core.plan import StepKind
 from clusters.engine import sweep
-from clusters.models import Cluster, Operation, Snapshot
+from clusters.models import Cluster, Observation, Operation, Snapshot, StepRecord
 from clusters.queries import ChangeRequest
+from tests import builders
+from tests.engine.backups import test_recovery
 from tests.engine.change_helpers import assert_healthy
 from tests.engine.conftest import ACTOR
 from tests.engine.health.test_outdated_definition import (
@@ -18,6 +24,7 @@ from tests.engine.health.test_outdated_definition import (
 pytestmark = pytest.mark.guarantee
 
 CODE = "cluster_split"
+other, other_world = test_recovery.other, test_recovery.other_world
 
 
 @pytest.fixture
@@ -51,9 +58,9 @@ def recover(finish):
         observe_page()
         assert_healthy(3)
         report = queries.recovery_report("a")
-        other = Snapshot.objects.get(manifest__reason="manual")
-        assert f"key restore {str(other.pk)[:8]} --cluster a" in report.lost
-        return report.revision, other.revision
+        saved = Snapshot.objects.get(manifest__reason="manual")
+        assert f"key restore {str(saved.pk)[:8]} --cluster a" in report.lost
+        return report.revision, saved.revision
 
     return run
 
@@ -135,3 +142,42 @@ def test_a_split_of_members_that_the_database_lacks_is_recovered(
     backup.put_back()
     assert_split()
     assert recover() == revisions
+
+
+@pytest.mark.parametrize("answering", [("etcd1", "etcd2"), ("etcd1",)])
+def test_an_answer_from_just_before_a_removal_is_no_side(answering, cluster):
+    spec = cluster.to_spec()
+    before = builders.reports(spec)
+    after = {n: replace(before[n], members=before[n].members[:2]) for n in answering}
+    assert group_serving({"etcd3": before["etcd3"], **after}) == [answering]
+
+
+def test_an_earlier_failed_removal_hides_no_side(split):
+    step = StepRecord.objects.filter(target="etcd1").first()
+    step.kind, step.state, step.fence = StepKind.LEAVE_CLUSTER, "failed", 1
+    step.save()
+    split(others_serve=True)
+    assert_split()
+    sides = Observation.split(Cluster.objects.get()).sides
+    assert sides == (("etcd2", "etcd3"), ("etcd1",))
+
+
+def test_a_split_cluster_on_a_lost_host_is_recovered_from_its_backup(
+    split, world, other, finish
+):
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    split(others_serve=True)
+    assert_split()
+    test_recovery.make_unreachable(world)
+    test_recovery.recover(finish)
+    assert observe_page().verdict.state == "healthy"
+
+
+def test_a_split_is_still_known_when_its_host_returns(split, world):
+    split(others_serve=False)
+    assert_split()
+    stop_member("a-etcd1")
+    test_recovery.make_unreachable(world)
+    test_recovery.make_reachable(world)
+    assert_split()
+    assert not Operation.objects.filter(kind="repair").exists()
