@@ -42,9 +42,10 @@ def pending_uploads(destination: Place) -> QuerySet[Snapshot]:
     return Snapshot.copyable().exclude(copies__place=destination)
 
 
-def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:
+def pending_deletions(destination: Place, **filters: object) -> QuerySet[PlaceCopy]:
+    """Return the copies that may be deleted now. `filters` limit the clusters read."""
     copies = PlaceCopy.objects.filter(
-        place=destination, snapshot__deleted_at__isnull=False
+        place=destination, snapshot__deleted_at__isnull=False, **filters
     )
     clusters = set(copies.values_list("snapshot__cluster_uuid", flat=True))
     waiting = [one for one in clusters if awaits_replacement(destination, one)]
@@ -155,7 +156,7 @@ class SnapshotCopier:
         for copy in pending_deletions(self._destination).select_related("snapshot"):
             self._pace.check()
             self.index.read(copy.snapshot.key)
-            if pending_deletions(self._destination).filter(pk=copy.pk).exists():
+            if pending_deletions(self._destination, pk=copy.pk).exists():
                 self._files.remove(copy.snapshot.key)
                 copy.delete()
 

@@ -3,6 +3,7 @@
 import pytest
 
 from clusters import actions
+from clusters.engine.backups import copier
 from clusters.engine.backups.copier import pending_deletions
 from clusters.models import Place, Snapshot, SnapshotSchedule
 from tests.engine.backups import test_loss_sequences
@@ -51,6 +52,11 @@ def test_the_old_base_and_its_log_stay_until_the_new_base_has_arrived(story):
     story.sync()
     gone = {file.suffixes[-2] for file in before - list_files(story)}
     assert gone == {".db", ".json", ".zst"}
+
+
+def test_the_check_of_one_copy_reads_no_other_cluster(story, monkeypatch):
+    monkeypatch.delattr(copier, "awaits_replacement")
+    assert not pending_deletions(Place.objects.get(), pk=0)
 
 
 def test_a_full_destination_makes_room_first(story):
