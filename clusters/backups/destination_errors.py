@@ -40,7 +40,9 @@ _DEBUG_SUFFIX = re.compile(r"\n\s*Debug source:.*", re.DOTALL)
 # The client's errors are nested, and only the innermost one gives the cause.
 _CERTIFICATE = re.compile(r"InvalidCertificate\(\s*(\w{1,60})")
 _INNERMOST = re.compile(r'(?:message|error): "([^"]{1,200})"')
-_NO_SPACE = re.compile("No space left on device|Disk quota exceeded|QuotaExceeded<")
+_NO_SPACE = re.compile(
+    "No space left on device|Disk quota exceeded|QuotaExceeded<|storage cap exceeded"
+)
 _BROKEN_BODY = "request or response body error"
 _WRONG_REGION = re.compile(
     "redirect without LOCATION|<Code>(PermanentRedirect|AuthorizationHeaderMalformed"

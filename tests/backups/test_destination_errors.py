@@ -64,6 +64,7 @@ def fake_s3(answer, content_type="application/xml"):
         (507, b"", "place_full", "no space"),
         (403, b"<Code>QuotaExceeded</Code>", "place_full", "no space"),
         (400, b"<Code>XMinioAdminBucketQuotaExceeded</Code>", "place_full", "no space"),
+        (403, b"Cannot upload files, storage cap exceeded.", "place_full", "no space"),
         (500, b"<html>proxy</html>", "place_failed", "500"),
     ],
 )
