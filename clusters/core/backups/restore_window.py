@@ -336,6 +336,9 @@ def _split(run: Run, confirmed: Segment) -> list[Range]:
         # If the clock went back, the shared revisions' times do not begin the range.
         start = latest if went_back else max(one.timed_from, since)
         if went_back or not ranges:
+            if ranges and one.is_step_back and one.last == reached:
+                # The marks from just before the step may be sorted after it.
+                _end_before(ranges, one.since)
             ranges.append(Range(run, start, start, reached, reached, GapReason.CLOCK))
         elif has_skipped:
             ranges.append(Range(run, start, start, reached, reached, GapReason.UNTIMED))

@@ -60,3 +60,9 @@ def test_a_merged_mark_before_a_long_idle_time_is_no_step_of_the_clock():
     marks = [Segment(LOG, 12, at, 11, at, at) for at in (1050, 1100, 1700, 2300, 2900)]
     merged = merge([*PARTS, *marks[:2]])
     assert list_ranges([merged, *marks]) == [(1000, 2900, 1, 11)]
+
+
+def test_the_idle_time_before_a_step_of_the_clock_can_be_restored():
+    mark, step = (Segment(LOG, 12, 1600, 11, at, at) for at in (1600, 1590))
+    before, *_ = list_ranges([merge(PARTS), mark, step])
+    assert before == (1000, 1600, 1, 11)
