@@ -303,10 +303,20 @@ def _sort_for_times(run: Run, segments: Iterable[Segment]) -> list[Segment]:
         start = (
             ordered[-1].until if ordered else get_start(run.log)
         ) - CLOCK_STEP_SECONDS
-        times = ((min(one.since, one.timed_from), one) for one in group)
-        own = [(at < start, at, not one.is_step_back, one) for at, one in times]
-        ordered += [one for *_, one in (sorted(own) if is_empty else own)]
+        ordered += _sort_marks(list(group), start) if is_empty else group
     return ordered
+
+
+def _sort_marks(marks: Sequence[Segment], start: float) -> list[Segment]:
+    """Leave out the last mark before a step of the clock, whose own mark has that time.
+
+    It would be sorted after the step, and delay the writes that follow.
+    """
+    ends = {one.since for one in marks if one.is_step_back}
+    own = (one for one in marks if one.is_step_back or one.until not in ends)
+    times = ((min(one.since, one.timed_from), one) for one in own)
+    keys = sorted((at < start, at, not one.is_step_back, one) for at, one in times)
+    return [one for *_, one in keys]
 
 
 def _split(run: Run, confirmed: Segment) -> list[Range]:

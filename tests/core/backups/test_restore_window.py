@@ -64,5 +64,7 @@ def test_a_merged_mark_before_a_long_idle_time_is_no_step_of_the_clock():
 
 def test_the_idle_time_before_a_step_of_the_clock_can_be_restored():
     mark, step = (Segment(LOG, 12, 1600, 11, at, at) for at in (1600, 1590))
-    before, *_ = list_ranges([merge(PARTS), mark, step])
-    assert before == (1000, 1600, 1, 11)
+    later = build_part(5, 1599)
+    before, after = RestoreWindow([merge(PARTS), mark, step, later], [BASE]).ranges
+    assert (before.since, before.until, before.last) == (1000, 1600, 11)
+    assert after.parts[-1].since == later.since
