@@ -54,6 +54,7 @@ from clusters.models.compiled import compiled_once
 from clusters.models.discovery_token import TokenState
 from clusters.models.event import LogLine
 from clusters.models.operation import OperationKind
+from clusters.models.repair_limit import REPAIR_WINDOW, repairs_count_since
 
 log = logging.getLogger(__name__)
 
@@ -68,7 +69,6 @@ OVERDUE = 3 * HOST_INTERVAL
 REPAIR_COOLDOWN = timedelta(seconds=30)
 # Shorter than the interval between two health checks of a cluster.
 ENGINE_GRACE_PERIOD = timedelta(seconds=4)
-REPAIR_WINDOW = timedelta(minutes=10)
 # The time that the health monitor gets to claim a due cluster before a task checks it.
 GRACE_SECONDS = 1.5
 MAX_UNCLAIMED = 200
@@ -358,7 +358,11 @@ def _start_repair(
 def _may_repair(cluster: Cluster) -> bool:
     if not has_formed(cluster):
         return False
-    earlier = Operation.objects.filter(cluster=cluster, kind=OperationKind.REPAIR)
+    earlier = Operation.objects.filter(
+        cluster=cluster,
+        kind=OperationKind.REPAIR,
+        created_at__gt=repairs_count_since(cluster),
+    )
     if earlier.filter(created_at__gt=Now() - REPAIR_COOLDOWN).exists():
         return False
     recent = earlier.filter(created_at__gt=Now() - REPAIR_WINDOW)

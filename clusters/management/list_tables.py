@@ -52,7 +52,7 @@ def worst_first(clusters: Iterable[ClusterRow]) -> list[ClusterRow]:
 
 def get_state_word(summary: HealthSummaryView) -> str:
     """Return the state as pages label it. JSON keeps `degraded`."""
-    return "no_writes" if summary.label == READ_ONLY else summary.state
+    return "no_writes" if summary.label == READ_ONLY else summary.label
 
 
 def cluster_table(clusters: Sequence[ClusterRow]) -> list[str]:

@@ -11,7 +11,11 @@ from clusters.core.members.replacement import MEMBER_NOT_LOST
 from clusters.core.recommendations.action import ActionKind
 from clusters.queries import ClusterPage
 from clusters.queries.advice.views import RemedyView
-from clusters.queries.health.recommended_actions import RequestView
+from clusters.queries.health.outdated import OutdatedView
+from clusters.queries.health.recommended_actions import (
+    RecommendedActionView,
+    RequestView,
+)
 
 _FINISH_COMMANDS = {
     "tls_unfinished": "tls finish",
@@ -37,18 +41,46 @@ def next_step_lines(page: ClusterPage) -> Iterator[str]:
     if action.does:
         yield action.does
     manual = action.commands or (() if page.shortage else manual)
-    if action.request is not None:
+    if action.offer == ActionKind.ADOPT and page.outdated:
+        yield from _adoption_lines(page, page.outdated)
+    elif action.request is not None:
         yield from _request_lines(action.request)
         if manual:
             yield _("With etcdctl:")
-    elif action.offer == ActionKind.HOSTS:
-        yield f"    etcdpanel host show {action.host}"
+    else:
+        yield from _inspection_lines(page, action)
     yield from _command_lines(page, manual)
+    yield from _follow_up_lines(page, action)
+
+
+def _inspection_lines(
+    page: ClusterPage, action: RecommendedActionView
+) -> Iterator[str]:
+    """Yield the command that shows what a page would link to."""
+    if action.offer == ActionKind.HOSTS:
+        verb = f"show {action.host}" if action.host else "list"
+        yield f"    etcdpanel host {verb}"
+    elif action.offer == ActionKind.MEMBER and page.is_managed and not action.host:
+        yield f"    etcdpanel logs {page.name} --member {action.member}"
+
+
+def _follow_up_lines(page: ClusterPage, action: RecommendedActionView) -> Iterator[str]:
     if action.request is None and page.leading_finding:
         yield from _outage_lines(page, page.leading_finding.remedies[0])
     if action.fallback_request is not None:
         yield action.fallback_words
         yield from _request_lines(action.fallback_request)
+    if page.outdated and action.offer != ActionKind.ADOPT:
+        yield _("Once this panel can change the cluster, adopt the running members:")
+        yield from _adoption_lines(page, page.outdated)
+
+
+def _adoption_lines(page: ClusterPage, outdated: OutdatedView) -> Iterator[str]:
+    """Yield the command that adopts exactly the differences that were printed."""
+    yield f"    etcdpanel member adopt {page.name} --fingerprint {outdated.fingerprint}"
+    if page.can_align:
+        yield _("To return to the configured members instead:")
+        yield f"    etcdpanel member sync {page.name}"
 
 
 def _command_lines(page: ClusterPage | None, commands: Sequence[str]) -> Iterator[str]:

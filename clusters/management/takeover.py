@@ -24,6 +24,8 @@ def print_takeover(command: PanelCommand, args: Namespace) -> None:
     if higher := [record.name for record in records if record.is_higher]:
         command.print_line(_("A higher epoch is recorded at: %s") % ", ".join(higher))
     if pending := [record.name for record in records if record.is_pending]:
-        command.print_line(
-            _("A worker records the epoch when it reaches: %s") % ", ".join(pending)
+        text = _(
+            "Not yet marked as this panel's: %s. The panel marks them once it runs and "
+            "can reach them. Other copies of it then make no more changes there."
         )
+        command.print_line(text % ", ".join(pending))

@@ -17,7 +17,13 @@ from clusters.models.discovery_token import TokenState
 from clusters.models.operation import OperationState, Via
 from clusters.models.step import StepState
 from clusters.queries.discovery.tokens import EXPIRED
-from clusters.queries.members.rows import DAMAGED, HUNG, STOPPED_BY_USER, Condition
+from clusters.queries.members.rows import (
+    DAMAGED,
+    HUNG,
+    REMOVED,
+    STOPPED_BY_USER,
+    Condition,
+)
 from clusters.queries.operations.membership import format_state
 from clusters.queries.operations.progress import INCOMPLETE, PAUSED
 
@@ -37,6 +43,7 @@ CLUSTER: Mapping[str, StateStyle] = {
     ClusterState.HEALTHY: StateStyle(_("healthy"), "good", "check"),
     ClusterState.DEGRADED: StateStyle(_("degraded"), "warn", "alert"),
     "read-only": StateStyle(_("no writes"), "bad", "cross"),
+    "split": StateStyle(_("split"), "bad", "cross"),
     ClusterState.NO_QUORUM: StateStyle(_("no quorum"), "bad", "cross"),
     ClusterState.UNREACHABLE: StateStyle(_("unreachable"), "bad", "cross"),
     ClusterState.CREATING: StateStyle(_("being created"), "busy", "turning"),
@@ -67,6 +74,7 @@ CONDITION: Mapping[str, StateStyle] = {
     STOPPED_BY_USER: StateStyle(pgettext_lazy("member", "stopped"), "idle", "minus"),
     HUNG: StateStyle(pgettext_lazy("member", "hung"), "bad", "cross"),
     DAMAGED: StateStyle(pgettext_lazy("member", "damaged"), "bad", "cross"),
+    REMOVED: StateStyle(pgettext_lazy("member", "removed"), "idle", "minus"),
     Condition.JOINING: StateStyle(
         pgettext_lazy("member", "joining"), "busy", "turning"
     ),

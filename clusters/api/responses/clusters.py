@@ -293,7 +293,10 @@ class ClusterAnswer(ClusterRowAnswer):
         allow_null=True, help_text="Null for an external cluster."
     )
     serves = described("v2 or v3 if the cluster is a discovery store; otherwise empty.")
-    drift = described("Differences from the configuration, as steps of a plan.")
+    drift = described(
+        "Differences from the configuration, as steps of a plan that returns to it. "
+        "With `outdated`, the next step is to adopt the running members instead."
+    )
     can_align = described(
         "etcd's member list was changed outside the panel; `sync-members/` syncs it "
         "with the configuration."

@@ -161,6 +161,8 @@ class Manifest:
     compaction_mark: int = 0
     branch: BranchPosition = BranchPosition()
     after_writes: bool = False
+    # It holds a side that the recovery of a split did not continue.
+    split_side: bool = False
     no_majority: bool = False
     marked_removed: list[str] = field(default_factory=list)
     damaged: bool = False
@@ -211,6 +213,7 @@ class Manifest:
             "compaction_mark",
             "branch",
             "after_writes",
+            "split_side",
             "no_majority",
             "marked_removed",
             "damaged",
@@ -297,6 +300,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     "compaction_mark": lambda v: v is None or _is_count(v),
     "damaged": lambda v: v is None or isinstance(v, bool),
     "after_writes": lambda v: v is None or isinstance(v, bool),
+    "split_side": lambda v: v is None or isinstance(v, bool),
     "no_majority": lambda v: v is None or isinstance(v, bool),
     "change_log": lambda v: v is None or isinstance(v, str),
     "branch": lambda v: v is None or (isinstance(v, dict) and _is_valid_branch(v)),
@@ -337,7 +341,9 @@ def build_create_body(spec: ClusterSpec) -> dict[str, Any]:
 
 def reason_label(manifest: Manifest) -> Text:
     labels = {
-        SnapshotReason.MANUAL: say("manual"),
+        SnapshotReason.MANUAL: say("other side of a split")
+        if manifest.split_side
+        else say("manual"),
         SnapshotReason.SCHEDULED: say("after writing keys")
         if manifest.after_writes
         else say("scheduled"),

@@ -36,6 +36,8 @@ class MemberHealthFacts(TypedDict, total=False):
     exit_code: int | None
     # Another program has its client port, whatever the `cause` of its state.
     is_port_taken: bool
+    # It serves although its instance does not run, so somebody else has started it.
+    runs_outside: bool
     # Reported by a member that answers. A silent one has `last_id` instead.
     id: str
     last_id: str

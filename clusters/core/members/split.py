@@ -18,6 +18,7 @@ ADVICE = say(
     "cluster. That saves the data of each side as a snapshot. Until then the panel "
     "does not repair, reconfigure or adopt members."
 )
+STOP_ADVICE = say("Stop that etcd on its machine, then recover again.")
 # A user may stop the side that clients should not reach.
 _ALLOWED = ALWAYS_ALLOWED | {"recover", "stop"}
 
@@ -127,6 +128,14 @@ def _list_each_other(one: MemberReport, other: MemberReport) -> bool:
     return all(
         any(listed.id == second.member_id for listed in first.members)
         for first, second in ((one, other), (other, one))
+    )
+
+
+def describe_unstoppable(names: Iterable[str]) -> Text:
+    return say(
+        "The panel cannot stop the etcd that serves as {names}, so later writes to it "
+        "would be lost.",
+        names=", ".join(names),
     )
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.absence import is_absent
 from clusters.core.health.addresses import ADDRESS_CHANGED
@@ -205,17 +206,26 @@ def _for_stopped(
     elif situation.repairs < MAX_REPAIRS:
         label = say("Wait: the panel starts {names} again", names=names)
         yield RecommendedAction(offer=ActionKind.NOTHING, words=label)
-    elif situation.unfinished == "repair" and situation.repairs == MAX_REPAIRS:
-        yield RecommendedAction(
-            offer=ActionKind.RETRY,
-            words=say("Retry the repair"),
-            does=say(
-                "The panel tried {count} times in ten minutes and pauses now.",
-                count=situation.repairs,
-            ),
-        )
     else:
-        yield from _investigate(situation, stopped[0])
+        limit = say(
+            "The panel tried {count} times in ten minutes and pauses now.",
+            count=situation.repairs,
+        )
+        for action in _after_repair_limit(situation, stopped):
+            yield replace(action, does=join_sentences(limit, action.does))
+
+
+def _after_repair_limit(
+    situation: ClusterSituation, stopped: Sequence[ObservedVoter]
+) -> Iterator[RecommendedAction]:
+    if situation.unfinished == "repair" and situation.repairs == MAX_REPAIRS:
+        yield RecommendedAction(offer=ActionKind.RETRY, words=say("Retry the repair"))
+        return
+    has_failed = situation.unfinished in {"repair", "restart"}
+    # Without a quorum, a restart of the cluster starts all absent members at once.
+    if len(stopped) > 1 and not (situation.serving or has_failed):
+        yield _recommend_restart(stopped)
+    yield from _investigate(situation, stopped[0])
 
 
 def _investigate(

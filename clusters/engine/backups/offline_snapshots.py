@@ -56,6 +56,8 @@ def save_most_advanced(
     members: Sequence[MemberSpec],
     reason: SnapshotReason,
     earlier: Manifest | None = None,
+    *,
+    split_side: bool = False,
 ) -> Manifest:
     """Save the data of the member with the most up-to-date log; `job.spec` names the
     volumes. A member is passed over only if its data is damaged, or if the others have
@@ -77,8 +79,9 @@ def save_most_advanced(
         has_majority = len(sources) >= majority
         best = sources.pop(0)
         manifest = _build_manifest(job, cluster, best, reason)
+        manifest = replace(manifest, has_quorum=has_majority, split_side=split_side)
         try:
-            return _save(job, best, replace(manifest, has_quorum=has_majority), earlier)
+            return _save(job, best, manifest, earlier)
         except Unavailable:
             raise
         except BackendError as error:

@@ -413,6 +413,9 @@ def _member_facts(
     }
     if not report.reachable:
         return facts
+    is_running = instance is not None and instance.state == RunState.RUNNING
+    if report.serves and observed.hosts[member.host].facts.usable and not is_running:
+        facts["runs_outside"] = True
     listed = next((m for m in report.members if m.id == report.member_id), None)
     return facts | {
         "id": as_hex(report.member_id),

@@ -107,7 +107,9 @@ def summarize_repair(operation: Operation) -> Text:
         summary = say("The name server is running again.")
     else:
         summary = say("No repair was needed: everything is running again.")
-    return say("{first} {then}", first=summary, then=before) if before else summary
+    if not before:
+        return summary
+    return say("{summary} Before the repair: {exits}", summary=summary, exits=before)
 
 
 def _describe_exit(

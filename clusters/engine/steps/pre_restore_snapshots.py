@@ -194,7 +194,7 @@ def _save_sides(old: Job, stopped: Sequence[MemberSpec]) -> None:
         tagged = replace(old, operation=_get_side_tag(old, side))
         members = [member for member in stopped if member.name in side]
         try:
-            save_most_advanced(tagged, members, SnapshotReason.MANUAL)
+            save_most_advanced(tagged, members, SnapshotReason.MANUAL, split_side=True)
         except BackendError as error:
             # Damaged, or on an unreachable host, which is read once it is back.
             if error.code != NOTHING_LEFT:

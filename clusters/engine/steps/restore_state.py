@@ -112,13 +112,7 @@ def require_stoppable(old: Job) -> None:
     serving = [name for name, report in _reports(old).items() if report.serves]
     if names := [n for n in serving if not _has_running(old, old.spec.member(n))]:
         raise BackendError(
-            say(
-                "The panel cannot stop the etcd that serves as {names}, so later "
-                "writes to it would be lost.",
-                names=", ".join(names),
-            ),
-            code=split.CODE,
-            advice=say("Stop that etcd on its machine, then recover again."),
+            split.describe_unstoppable(names), code=split.CODE, advice=split.STOP_ADVICE
         )
 
 

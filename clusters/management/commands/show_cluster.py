@@ -141,7 +141,7 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
         yield _("Extra server names: %s") % ", ".join(page.server_names)
     yield ""
     yield from member_table(page.members)
-    if any(member.id_is_predicted for member in page.members):
+    if any(member.id and member.id_is_predicted for member in page.members):
         yield _(
             "An ID with a question mark was computed; the member has not reported "
             "it yet."
@@ -201,11 +201,10 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
     yield _format_state(page.name, get_state_word(summary), summary.what)
     leading = page.leading_finding
     yield from filter(None, _cause_lines(page))
+    if page.outdated:
+        yield from (f"- {line}" for line in page.outdated.differences)
     yield from next_step_lines(page)
     yield from further_remedy_lines(leading.remedies if leading else (), page)
-    if page.outdated:
-        adopt = f"member adopt {page.name} --fingerprint {page.outdated.fingerprint}"
-        yield from _indented((*page.outdated.differences, f"etcdpanel {adopt}"))
     warned = {warning.code for warning in page.warnings}
     for note in (note for note in summary.notes if note.code not in warned):
         prefix = "" if note.code == IssueCode.LOGGED_IN else f"{note.code}: "
@@ -214,7 +213,7 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
     for warning in (w for w in page.warnings if not leading or w.code != leading.code):
         yield f"{warning.code}: {warning.what} {warning.do}".rstrip()
     yield from finish_lines(page)
-    for line in page.drift:
+    for line in page.outside_changes:
         yield _("Changed outside the panel: %s") % line
     for mark in page.marks:
         yield f"{mark.code}: {mark.text}"

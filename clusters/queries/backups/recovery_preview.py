@@ -200,6 +200,12 @@ def preview_recovery(
         has_data=bool(split) or any(member.is_left for member in members),
         can_return=not split and len(startable) >= needed,
         split=split,
+        unstoppable=tuple(
+            m.name
+            for row, m in zip(voters, members, strict=True)
+            if _read_facts(row).get("runs_outside")
+            or (m.serves and not m.is_host_usable)
+        ),
     )
     history = load_history(str(cluster.pk))
     wanted = _read_history(name, snapshot_id, remaining)
@@ -395,6 +401,12 @@ def _describe_downtime(voters: Mapping[Member, SurvivorView]) -> str:
     survivors = [row for row in voters if voters[row].is_left]
     if any(voters[row].answers for row in survivors):
         return ""
+    if len(survivors) == len(voters):  # no write was made without one of them
+        text = say(
+            "All members still have their data. The recovery uses the most advanced "
+            "one that it can read."
+        )
+        return translate(text)
     times = [(since, row) for row in survivors if (since := _down_since(row))]
     if not times:
         return ""

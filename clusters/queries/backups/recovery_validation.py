@@ -35,6 +35,8 @@ class SurvivorSummary:
     has_data: bool
     can_return: bool
     split: Split | None = None
+    # The serving members that the panel did not start, or cannot reach the host of.
+    unstoppable: tuple[str, ...] = ()
 
 
 def find_recovery_version(cluster: Cluster, written: str) -> str:
@@ -68,8 +70,7 @@ def recovery_problems(
     """Yield the problems; `data` has a source only if no member has data."""
     name, snapshot = cluster.name, data.source
     if remaining.split:
-        text = remaining.split.recovery_effect
-        yield Problem(field="name", code=split.CODE, text=text, can_accept=True)
+        yield _split_problem(remaining.split, remaining.unstoppable)
         yield from relocation_problems(relocation)
         yield from _old_quorum_warnings(relocation, remaining.needed)
         return
@@ -97,6 +98,14 @@ def recovery_problems(
         yield _snapshot_warning(name, snapshot, newest[0], version, data.unknown_leases)
     yield from relocation_problems(relocation)
     yield from _old_quorum_warnings(relocation, remaining.needed)
+
+
+def _split_problem(found: Split, unstoppable: Sequence[str]) -> Problem:
+    text = found.recovery_effect
+    if unstoppable:
+        why = split.describe_unstoppable(unstoppable)
+        text = join_sentences(why, split.STOP_ADVICE)
+    return Problem(field="name", code=split.CODE, text=text, can_accept=not unstoppable)
 
 
 def _several_histories(

@@ -130,6 +130,11 @@ class ClusterPage(ClusterRow):
         return self.client_locations
 
     @property
+    def outside_changes(self) -> tuple[str, ...]:
+        """Return the drift, unless the definition that it refers to is outdated."""
+        return () if self.outdated else self.drift
+
+    @property
     def reachability(self) -> str:
         """Say where clients can reach a managed cluster."""
         return self.client_locations.summary if self.client_locations else ""

@@ -31,7 +31,7 @@ from clusters.models.observation import STALE_AFTER
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.texts import translate, translate_stored
 
-READ_ONLY = "read-only"
+READ_ONLY, SPLIT = "read-only", "split"
 # Uses the database clock, as observations do. Annotate it as `is_fresh`.
 IS_FRESH = Case(
     When(observation__seen_at__gt=Now() - STALE_AFTER, then=Value(value=True)),
@@ -63,10 +63,12 @@ class HealthSummaryView:
 
     @property
     def label(self) -> str:
-        """Return the display state. For programs, read-only stays `degraded`."""
+        """Return the display state. Programs get `degraded` for those it adds."""
         codes = {self.code, *(note.code for note in self.notes)}
         has_alarm = bool(codes & {IssueCode.NO_SPACE, IssueCode.CORRUPT})
         is_degraded = self.state == ClusterState.DEGRADED
+        if is_degraded and self.code == IssueCode.SPLIT:
+            return SPLIT
         return READ_ONLY if is_degraded and has_alarm else self.state
 
     @property

@@ -9,6 +9,7 @@ from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.external.members import ExternalMember
 from clusters.core.health.diagnosis.causes import Remedy
 from clusters.core.health.facts import MemberHealthFacts
+from clusters.core.health.issue import IssueCode
 from clusters.core.health.lost_data import (
     DataLossRemedy,
     choose_data_loss_remedy,
@@ -16,15 +17,25 @@ from clusters.core.health.lost_data import (
     is_lost,
 )
 from clusters.core.health.status import FROZEN, MemberStatus
+from clusters.core.members import split
+from clusters.core.members.outdated import OutdatedDefinition
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
-from clusters.core.text import Text
+from clusters.core.text import Text, say
 from clusters.models import Cluster, Member, Observation
 from clusters.queries.texts import translate, translate_evidence
 
 # The exit code that shells and Docker report after SIGKILL.
 _SIGKILL_EXIT_CODE = 137
 HUNG, DAMAGED, STOPPED_BY_USER = "hung", "damaged", "stopped_on_request"
-_LABELS_BY_CAUSE = {FROZEN: HUNG, "data_damaged": DAMAGED, "stopped": STOPPED_BY_USER}
+REMOVED = "removed"
+# The cause of a member that only the outdated definition still has.
+_UNLISTED = IssueCode.DEFINITION_OUTDATED.value
+_LABELS_BY_CAUSE = {
+    FROZEN: HUNG,
+    "data_damaged": DAMAGED,
+    "stopped": STOPPED_BY_USER,
+    _UNLISTED: REMOVED,
+}
 
 
 class Condition(StrEnum):
@@ -108,10 +119,51 @@ def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
         serving=sum(bool(_facts(member).get("serves")) for member in voters),
         lost=sum(map(_is_lost, voters)),
     )
-    return tuple(
-        _with_remedy(_row(m, spec), cure) if _is_lost(m) else _row(m, spec)
-        for m in members
-    )
+    facts = cluster.observation.cluster_facts if hasattr(cluster, "observation") else {}
+    outdated = OutdatedDefinition.from_facts(facts, cluster.generation)
+    remaining = {m.name for m in (outdated.spec if outdated else spec).members}
+
+    def describe(member: Member) -> MemberRow:
+        row = _row(member, spec)
+        if _has_unknown_id(cluster, spec, member) and row.id_is_predicted:
+            row = replace(row, id="")
+        if facts.get("code") == split.CODE:
+            return _in_split(row, member)
+        if row.name not in remaining:
+            return _as_unlisted(row)
+        return _with_remedy(row, cure) if _is_lost(member) else row
+
+    return tuple(map(describe, members))
+
+
+def _has_unknown_id(cluster: Cluster, spec: ClusterSpec, member: Member) -> bool:
+    """Return whether a member that the panel has no record of was adopted while down.
+
+    etcd derives the ID of a member that joins from the time, so it cannot be predicted.
+    """
+    volume, adopted = spec.volume(spec.member(member.name)), cluster.adopted
+    is_pending = volume in adopted.get("unidentified", ()) and not member.etcd_id
+    return is_pending and volume in adopted.get("objects", ())
+
+
+def _as_unlisted(row: MemberRow) -> MemberRow:
+    why = translate(say("{name} is no longer a member.", name=row.name))
+    # A newer member may have been given its port.
+    cause = _UNLISTED if row.cause in {"", IssueCode.FOREIGN_PROCESS} else row.cause
+    return replace(row.advised(""), why=why, cause=cause)
+
+
+def _in_split(row: MemberRow, member: Member) -> MemberRow:
+    """Replace what a member's own log suggests: only a recovery ends a split."""
+    if _facts(member).get("runs_outside"):
+        why = say("An etcd that the panel did not start serves as this member.")
+        advice = say("Stop that etcd on its machine, then recover the cluster.")
+        return replace(row.advised(translate(advice)), why=translate(why), evidence=())
+    if row.cause == "port_in_use":  # no restart has shown whether it still is
+        row = replace(row, why=translate(say("Its port was in use at its last start.")))
+    elif not _is_lost(member):
+        return row
+    return row.advised(translate(say("{action}.", action=say("Recover the cluster"))))
 
 
 def _as_unknown(row: MemberRow) -> MemberRow:

@@ -42,6 +42,7 @@ from clusters.models import Cluster, Host, Member, Operation, Snapshot
 from clusters.models.history import load_history
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationState
 from clusters.models.panel_state import get_panel_state
+from clusters.models.repair_limit import REPAIR_WINDOW, repairs_count_since
 from clusters.models.stopped import has_expired_ca
 from clusters.queries.advice.isolation import isolated
 from clusters.queries.advice.space import judge_spaces, load_space_facts
@@ -60,8 +61,6 @@ from clusters.queries.hosts.cluster_hosts import ClusterHosts
 from clusters.queries.recommendations.guards import Guards
 from clusters.queries.texts import translate
 
-# The period within which the number of automatic repairs is limited.
-_REPAIR_WINDOW = timedelta(minutes=10)
 _HEALTH_REFUSALS = {
     "address_not_here",
     "breaks_quorum",
@@ -252,18 +251,24 @@ def _load_clusters(names: list[str]) -> QuerySet[Cluster]:
     )
 
 
-def _history(clusters: Iterable[Cluster]) -> Counter[tuple[str, str, bool]]:
+def _history(clusters: Collection[Cluster]) -> Counter[tuple[str, str, bool]]:
     """Count each cluster's creates, recent repairs and space fixes, by outcome."""
-    recent = Q(kind=OperationKind.REPAIR, created_at__gt=Now() - _REPAIR_WINDOW)
+    recent = Q(kind=OperationKind.REPAIR, created_at__gt=Now() - REPAIR_WINDOW)
     kept_since = Now() - timedelta(seconds=SAFETY_SECONDS)
     recent |= Q(kind=OperationKind.FIX_SPACE, created_at__gt=kept_since)
     rows = Operation.objects.filter(
         Q(kind=OperationKind.CREATE) | recent, cluster__in=clusters
     )
-    records = rows.values_list("cluster_name", "kind", "state", "code")
+    by_id = {cluster.pk: cluster for cluster in clusters}
+    records = rows.values_list("cluster", "kind", "state", "code", "created_at")
     return Counter(
-        (name, kind, state == OperationState.SUCCEEDED or code == WRITES_BLOCKED)
-        for name, kind, state, code in records
+        (
+            by_id[pk].name,
+            kind,
+            state == OperationState.SUCCEEDED or code == WRITES_BLOCKED,
+        )
+        for pk, kind, state, code, at in records
+        if kind != OperationKind.REPAIR or at > repairs_count_since(by_id[pk])
     )
 
 
@@ -322,7 +327,7 @@ def _describe_rejection(last: Operation | None) -> Text:
     if not (last and last.finished_at and (last.kind, last.state) == rejected):
         return NOTHING
     texts = map(Text.from_json, (last.explanation, last.advice))
-    is_recent = timezone.now() - last.finished_at < _REPAIR_WINDOW
+    is_recent = timezone.now() - last.finished_at < REPAIR_WINDOW
     return (
         join_sentences(*texts)
         if is_recent and last.code not in _HEALTH_REFUSALS

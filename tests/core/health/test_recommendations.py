@@ -90,6 +90,7 @@ def test_no_restart_is_promised_after_the_repair_limit():
     found = recommend(STARTED, STARTED, UNSTARTED, repairs=3)
     assert (found.offer, found.member) == (ActionKind.MEMBER, "etcd3")
     assert str(found.words) == "Find out why etcd3 stops"
+    assert "tried 3 times in ten minutes" in str(found.does)
     found = recommend(STARTED, STARTED, UNSTARTED, repairs=3, unfinished="repair")
     assert (found.offer, str(found.words)) == (ActionKind.RETRY, "Retry the repair")
     assert "tried 3 times in ten minutes" in str(found.does)

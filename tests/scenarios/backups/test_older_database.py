@@ -148,13 +148,12 @@ def start_forced(stack, command):
     stack.callback(process.kill)
 
 
-def assert_recovery_is_refused(driven, name, request):
+def assert_recovery_is_refused(driven, name):
     before = {process.pid for process in find_member_processes(driven.panel, name)}
-    status, answer = driven.ask(request["method"], request["path"], request["body"])
-    assert status == 202, answer
-    done = driven.ended(answer["operation"])
-    assert (done["state"], done["code"]) == ("rejected", "cluster_split"), done
-    assert "cannot stop the etcd that serves as etcd1" in str(done)
+    body = {"confirm": name, "accept": ["cluster_split"]}
+    status, answer = driven.ask("POST", f"/clusters/{name}/recover/", body)
+    assert status == 400, answer
+    assert "cannot stop the etcd that serves as etcd1" in str(answer)
     assert {p.pid for p in find_member_processes(driven.panel, name)} == before
 
 
@@ -194,7 +193,7 @@ def test_the_advice_after_force_new_cluster_keeps_the_writes_of_both_sides(
         status, refusal = driven.ask("POST", f"/clusters/{name}/adopt/")
         assert (status, refusal["code"]) == (409, "cluster_split")
         if state != "all down":
-            assert_recovery_is_refused(driven, name, cluster["next_act"]["request"])
+            assert_recovery_is_refused(driven, name)
 
     follower = RealFollower(driven, name)
     follower.follow()
