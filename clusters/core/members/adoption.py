@@ -5,7 +5,7 @@ cluster that changed after the backup. A user replaces it with the one derived h
 """
 
 import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Self
 
@@ -142,11 +142,23 @@ def find_unlisted(
     return [m for m in spec.voters if listed and _listed(spec, m, listed) is None]
 
 
+def possible_entries(
+    member: MemberSpec, names: Iterable[str], listed: Iterable[ListedMember]
+) -> list[ListedMember]:
+    """Leave out the entries of the other members among `names`.
+
+    A peer URL alone identifies no member: a later one may have been given its port.
+    """
+    others = set(names) - {member.name}
+    return [entry for entry in listed if entry.name not in others]
+
+
 def has_left(spec: ClusterSpec, member: MemberSpec, found: FoundResources) -> bool:
     """Return whether a member has no instance and is not in etcd's member list."""
     if member.role == Role.PROXY or member.name in found.members:
         return False
-    return bool(found.listed) and _listed(spec, member, found.listed) is None
+    listed = possible_entries(member, found.members, found.listed)
+    return bool(found.listed) and _listed(spec, member, listed) is None
 
 
 def derive_running_spec(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
@@ -388,7 +400,8 @@ def _listed(
     spec: ClusterSpec, member: MemberSpec, listed: Collection[ListedMember]
 ) -> ListedMember | None:
     url = spec.peer_url(member)
-    same = (m for m in listed if url in m.peer_urls or m.name == member.name)
+    own = possible_entries(member, (m.name for m in spec.members), listed)
+    same = (m for m in own if url in m.peer_urls or m.name == member.name)
     return next(same, None)
 
 

@@ -105,6 +105,13 @@ def describe_differences(
     for member in defined.members:
         if member.name not in names:
             yield say("{name} is no longer a member.", name=member.name)
+    absent = [m.name for m in running.peers if m.name not in found.members]
+    if absent and not found.listed:
+        yield say(
+            "The panel cannot read etcd's member list now, so it keeps {names}. If "
+            "etcd no longer lists them once the others serve, adopt again.",
+            names=", ".join(absent),
+        )
     if found.cluster_id not in {"", known_id}:
         yield _difference(say("The cluster ID"), found.cluster_id, known_id)
     yield from _setting_differences(_settings(defined), _settings(running))

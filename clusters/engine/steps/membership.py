@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from clusters.core.errors import Unavailable
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.partitions import parse_active_peers
+from clusters.core.members.adoption import possible_entries
 from clusters.core.observed import ListedMember, ObservedInstance, RunState
 from clusters.core.operations.advice import TRY_AGAIN, repair_first
 from clusters.core.operations.observations import summarize_reports
@@ -245,7 +246,8 @@ def _find_entry(
     `by_name` falls back to the name, in case its URL was changed externally.
     """
     url = spec.peer_url(member)
-    found = [one for one in listed if url in one.peer_urls]
+    own = possible_entries(member, (m.name for m in spec.members), listed)
+    found = [one for one in own if url in one.peer_urls]
     if not found and by_name:
         found = [one for one in listed if one.name == member.name]
     return found[0] if found else None
