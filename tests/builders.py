@@ -319,12 +319,13 @@ def member_facts(definition, name, **given):
 
 
 def record_observations(cluster, lost=()):
-    """Store an observation for each member; all serve except those in `lost`."""
+    """Store an observation for each member; those not `lost` serve if a majority."""
     definition = cluster.to_spec()
+    has_quorum = len(lost) < cluster.size / 2
     for member in cluster.members.all():
         is_lost = member.name in lost
         status = MemberStatus.LOST if is_lost else MemberStatus.STARTED
-        facts = member_facts(definition, member.name, serves=not is_lost)
+        facts = member_facts(definition, member.name, serves=has_quorum and not is_lost)
         if is_lost:
             facts |= {"why": say("Its data is missing.").as_json()}
         Observation.keep(status, facts, member=member)

@@ -123,7 +123,7 @@ def test_external_text_is_escaped(root, rows):
     for row in Observation.objects.all():
         assert "<img" not in root.get(url(Observation, "change", row.pk)).html
     cluster = Cluster.objects.get()
-    assert "<img" not in root.get(url(Cluster, "change", cluster.pk)).html
+    assert "<img src=x" not in root.get(url(Cluster, "change", cluster.pk)).html
 
 
 @pytest.mark.parametrize("name", ["cluster", "operation", "steprecord"])

@@ -34,7 +34,7 @@ row("sync-members/", get(VIEWER),
     post(OPERATOR, "cluster.sync_members", prepare=given.stranger), was="align/")
 row("restart/", get(VIEWER), post(OPERATOR, "member.restart"))
 row("stop/", get(VIEWER), post(OPERATOR, "cluster.stop"))
-row("start/", get(VIEWER), post(OPERATOR, "cluster.start"))
+row("start/", get(VIEWER), post(OPERATOR, "cluster.start", prepare=given.stopped))
 row("upgrade/", get(VIEWER),
     post(OPERATOR, "cluster.upgrade", prepare=given.changed(version="3.5.36")))
 row("downgrade/", get(VIEWER), post(OPERATOR, "cluster.downgrade"))
@@ -69,8 +69,9 @@ row("members/<str:member>/move/",
     post(OPERATOR, "member.move", prepare=given.second_host))
 row("spread/", post(OPERATOR, "member.move", prepare=given.second_host))
 row("restart/", post(OPERATOR, "member.restart"))
-row("stop/", post(OPERATOR, "cluster.stop"))
-row("start/", post(OPERATOR, "cluster.start"))
+row("stop/",
+    post(OPERATOR, "cluster.stop", {"accept": ["breaks_quorum"], "confirm": "a"}))
+row("start/", post(OPERATOR, "cluster.start", prepare=given.stopped))
 row("upgrade/",
     post(OPERATOR, "cluster.upgrade", {"version": "3.6"},
         prepare=given.changed(version="3.5.36")))

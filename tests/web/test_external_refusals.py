@@ -51,7 +51,7 @@ MAINTENANCE_COMMANDS = re.compile(r"compact|defragment|clear_alarms|free_space|l
 ALLOWED_COMMANDS = re.compile(
     r"(show|delete|disconnect|connect|snapshot|create|restore|take_over|drill)_cluster"
     r"|accept_cluster_id|allow_(maintenance|key_writes)|schedule_snapshots"
-    r"|status|analyze_cluster|set_maintenance_window|list_.*(?<!certificates)"
+    r"|status|(analyze|(un)?protect)_cluster|set_maintenance_window|list_.*(?<!certificates)"
     r"|.*(connection|checkup|check_up|re(store|pair)_commands|client_access)"
     r"|(export|import|copy)_keys"  # tests/engine/external/test_key_transfer.py
 )

@@ -6,9 +6,10 @@ from rest_framework.response import Response
 
 from clusters.actions.provisioning.hand_over import hand_over_cluster
 from clusters.api.base import parse_query
+from clusters.api.errors import CONTENT_TYPE
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.clusters import DisconnectBody
-from clusters.api.responses.base import serialize
+from clusters.api.responses.base import ProblemAnswer, serialize
 from clusters.api.responses.hand_over import HandOverAnswer
 from clusters.api.views.changes import (
     ACCEPTED,
@@ -28,7 +29,12 @@ class Disconnect(ClusterApiView):
     @extend_schema(
         operation_id="preview_hand_over",
         summary="Preview the hand-over of a managed cluster",
-        responses={200: OpenApiResponse(HandOverAnswer, "What ends and what stays.")},
+        responses={
+            200: OpenApiResponse(HandOverAnswer, "What ends and what stays."),
+            (409, CONTENT_TYPE): OpenApiResponse(
+                ProblemAnswer, "The cluster cannot be handed over."
+            ),
+        },
     )
     def get(self, request: Request, name: str) -> Response:
         parse_query(request, NoQuery)

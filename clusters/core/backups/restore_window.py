@@ -303,7 +303,8 @@ def _sort_for_times(run: Run, segments: Iterable[Segment]) -> list[Segment]:
         start = (
             ordered[-1].until if ordered else get_start(run.log)
         ) - CLOCK_STEP_SECONDS
-        ordered += _sort_marks(list(group), start) if is_empty else group
+        own = list(group)
+        ordered += _sort_marks(own, start) if is_empty else own
     return ordered
 
 
@@ -346,9 +347,7 @@ def _split(run: Run, confirmed: Segment) -> list[Range]:
         # If the clock went back, the shared revisions' times do not begin the range.
         start = latest if went_back else max(one.timed_from, since)
         if went_back or not ranges:
-            if ranges and one.is_step_back and one.last == reached:
-                # The marks from just before the step may be sorted after it.
-                _end_before(ranges, one.since)
+            _end_at_step(ranges, one)
             ranges.append(Range(run, start, start, reached, reached, GapReason.CLOCK))
         elif has_skipped:
             ranges.append(Range(run, start, start, reached, reached, GapReason.UNTIMED))
@@ -365,6 +364,12 @@ def _split(run: Run, confirmed: Segment) -> list[Range]:
         reached = found.last = one.last
     run.until = until
     return ranges
+
+
+def _end_at_step(ranges: list[Range], mark: Segment) -> None:
+    """Extend the last range to a step of the clock; its marks may be sorted later."""
+    if ranges and mark.is_step_back and mark.last == ranges[-1].last:
+        _end_before(ranges, mark.since)
 
 
 def _end_before(ranges: list[Range], confirmed_at: float) -> None:

@@ -23,7 +23,9 @@ OPTIONAL_VARIABLES = {
     "the template also serves a page without it": (
         "base.html: messages",
         "channels/form.html: channel.redacted_url",
+        "clusters/_switcher.html: tab.key",
         "clusters/change.html: options.current.items",
+        "external/disconnect.html: notes",
         "hosts/_placement_fields.html: form.host.detected_address",
         "keys/base.html: failure.do",
     ),
@@ -39,6 +41,7 @@ OPTIONAL_VARIABLES = {
 # Loops whose body never runs.
 EMPTY_LOOPS = {
     "no list of rows, but the messages for one kind of refused input": (
+        "admin/clusters/cluster/delete.html: fields.refusals",
         "clusters/_form_errors.html: differences",
         "clusters/_form_errors.html: proposal.form.non_field_errors",
         "clusters/_plan.html: proposal.form.non_field_errors",

@@ -315,7 +315,8 @@ def operations_and_rollouts(browser, values):
         evidence = pages["refused"].one("div", cls="evidence")
         assert "world 上没有网络 net-1" in evidence.text
     browser.get(f"/operations/{values['operation_id']}/?part=live")
-    browser.get(f"/admin/clusters/operation/{values['operation_id']}/change/")
+    for operation in values["operations"].values():
+        browser.get(f"/admin/clusters/operation/{operation.pk}/change/")
     for rollout in values["rollouts"]:
         browser.get(f"/rollouts/{rollout.pk}/")
     browser.get("/rollouts/upgrade/?cluster=plain-1&cluster=old-release&in_window=on")

@@ -15,6 +15,7 @@ from clusters.core.findings import Finding, FindingLevel
 from clusters.core.keyspace import results
 from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
 from clusters.core.members.outdated import OutdatedDefinition
+from clusters.core.provisioning.dependents import FIND_DEPENDENTS
 from clusters.core.takeover import survey
 from clusters.core.text import say
 from clusters.live_reads.errors import no_worker_error
@@ -83,6 +84,7 @@ _LISTING = {"prefix": "/app/", "revision": REVISION}
 _FOLDER = {"key": "/app/jobs/", "name": "jobs/", "is_folder": True}
 _ENTRY = {"key": KEY, "name": "config.json", "mod_revision": REVISION, "version": 4}
 _ANSWERS = {
+    FIND_DEPENDENTS: (),
     KeyRequest.LIST: results.KeyPage(
         **_LISTING,
         total=1204,
@@ -120,6 +122,7 @@ _ANSWERS = {
         other_size=99_983,
     ),
     KeyRequest.COUNT: results.PrefixCount(**_LISTING, count=1204, keys=(KEY,)),
+    KeyRequest.MISSING: (KEY.encode(),),
     KeyRequest.MEMBER_COUNT: 1204,
     KeyRequest.PAST_COUNT: 1505,
     KeyRequest.DELETES: results.PastDeletes(

@@ -15,6 +15,8 @@ from clusters.models import (
     AuthEvent,
     Check,
     Cluster,
+    HandedOverCluster,
+    Host,
     Observation,
     Restriction,
 )
@@ -36,6 +38,9 @@ def store_rows(world):
     """Store the rows, and return the values that the paths of visits refer to."""
     actor = builders.make_actor(User.objects.get(username="root"))
     clusters.store_hosts()
+    HandedOverCluster.objects.create(
+        host=Host.objects.get(name="rack-1"), name="gone-9", installation="1", epoch=1
+    )
     serial = clusters.store_clusters()
     snapshots = backups.store_backups()
     shop = Cluster.objects.get(name="shop-eu")
