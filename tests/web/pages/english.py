@@ -43,7 +43,7 @@ UNTRANSLATED = {
 }
 # The admin site also shows stored codes, and labels that Django does not translate.
 UNTRANSLATED_IN_ADMIN = UNTRANSLATED | {
-    *("asked", "planned", "rejected", "done", "warning", "en"),
+    *("asked", "planned", "rejected", "failed", "done", "warning", "en"),
     *("Etcd", "True", "False", "None", "Search"),
 }
 CHINESE_CHARACTER = re.compile("[\u4e00-\u9fff]")
