@@ -27,7 +27,7 @@ from tests.test_translations import ROOT, collected
 @pytest.mark.parametrize(
     ("table", "states"),
     [
-        (labels.CLUSTER, [*ClusterState, "read-only"]),
+        (labels.CLUSTER, [*ClusterState, "read-only", "split"]),
         (labels.MEMBER, MemberStatus),
         (labels.STEP, StepState),
         (labels.CHECK, FindingLevel),
