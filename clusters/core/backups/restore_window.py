@@ -354,7 +354,8 @@ def _split(run: Run, confirmed: Segment) -> list[Range]:
         elif untimed > MAX_UNTIMED_SECONDS:
             _end_before(ranges, one.since)
             cause = GapReason.CLOCK if one.is_empty else GapReason.UNTIMED
-            first = min(reached + 1, one.last)
+            # A catch-up that repeats revisions may have had no others before `start`.
+            first = min(reached if is_overlap else reached + 1, one.last)
             ranges.append(Range(run, start, start, first, reached, cause))
         elif since - until > _MAX_SILENCE_SECONDS:
             ranges.append(Range(run, since, since, reached, reached))

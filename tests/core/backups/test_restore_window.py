@@ -68,3 +68,9 @@ def test_the_idle_time_before_a_step_of_the_clock_can_be_restored():
     before, after = RestoreWindow([merge(PARTS), mark, step, later], [BASE]).ranges
     assert (before.since, before.until, before.last) == (1000, 1600, 11)
     assert after.parts[-1].since == later.since
+
+
+def test_a_repeated_catch_up_brings_no_later_write_forward():
+    catch_up_and_later_write = Segment(LOG, 6, 1014, 12, 1100, 1120)
+    *_, after = list_ranges([merge(PARTS), catch_up_and_later_write])
+    assert after == (1100, 1120, 11, 12)
