@@ -65,6 +65,7 @@ def test_a_delete_is_refused_for_a_mount_and_reports_other_users_of_the_data(sit
     finally:
         machine.run(f"rm {unit}; systemctl stop reader")
     log = str(site.client.events(done["id"]))
-    assert "in use by sleep[" in log
+    assert "in use by reader.service" in log
+    assert "sleep[" in log
     assert f"{name}-etcd3.service ({machine.name})" in log
     site.assert_nothing_left(name)
