@@ -44,19 +44,28 @@ class RepairableDestination(ChangeLogDestination):
         if refusal and KeyMatch.OWN not in matches:
             raise refusal
 
-    def has_other_key(self, unreadable: Iterable[str]) -> bool:
-        """Return whether a copy is encrypted, but not with the panel's key.
+    def select_other_key(self, unreadable: Iterable[str]) -> set[str]:
+        """Return the snapshots whose files are encrypted, but not with the panel's key.
 
         `unreadable` are the keys of the snapshots whose manifests could not be read.
         """
         if not self._identity:
-            return any(path.endswith(".db.age") for path in self._list_files())
-        for key in unreadable:
-            with suppress(BackendError):  # such as an archived file
-                start, _ = self._read_start(self.data_path(key)) or (b"", 0)
-                if match_key(start, self._identity) is KeyMatch.OTHER:
-                    return True
-        return False
+            paths = (path for path in self._list_files() if path.endswith(".db.age"))
+            return {path.removesuffix(".db.age") for path in paths}
+        return set(filter(self._has_other_key, unreadable))
+
+    def _has_other_key(self, key: str) -> bool:
+        """A damaged header can look like another key, so the manifest must agree."""
+        return (
+            self._match_key(self.data_path(key)) is KeyMatch.OTHER
+            and self._match_key(self.manifest_path(key)) is not KeyMatch.OWN
+        )
+
+    def _match_key(self, path: str) -> KeyMatch:
+        with suppress(BackendError):  # such as an archived file
+            start, _ = self._read_start(path) or (b"", 0)
+            return match_key(start, self._identity)
+        return KeyMatch.UNREADABLE
 
     def find_marker_fault(self) -> FileFault | None:
         """A later format is no fault, nor is the marker of unencrypted copies."""

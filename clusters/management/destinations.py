@@ -115,6 +115,8 @@ def storage_warnings(destinations: Sequence[DestinationRow]) -> Iterator[str]:
             yield f"{destination.name}: {versioned}"
         if destination.has_other_key:
             yield f"{destination.name}: {destination.other_key_warning}"
+        if destination.key_file_lost_at:
+            yield f"{destination.name}: {destination.lost_key_file_warning}"
         if destination.faulty_files:
             faulty = _("Damaged or missing files: %(count)s. To list them: %(command)s")
             command = f"etcdpanel destination repair {destination.name}"

@@ -60,7 +60,8 @@ class Place(Leased):
     drills_since = models.DateTimeField(null=True, editable=False)
     # The names of files that a drill found faulty, and that the next sync copies again.
     files_to_repair = models.JSONField(null=True, editable=False)
-    # The paths of the manifests that the last listing lacked or could not read.
+    # The paths of the manifests that the last listing lacked or could not read. For a
+    # snapshot with another key, which is not faulty, the path of its data instead.
     unreadable_files = models.JSONField(null=True, editable=False)
     # The last listing found copies that were encrypted with another key.
     has_other_key = models.BooleanField(default=False, db_default=False, editable=False)
@@ -118,6 +119,10 @@ class Place(Leased):
     @address.setter
     def address(self, address: DestinationAddress) -> None:
         self.where = _as_stored(address)
+
+    @property
+    def unreadable_manifests(self) -> set[str]:
+        return {p for p in self.unreadable_files or () if not p.endswith(".db.age")}
 
     @property
     def has_weekly_drill(self) -> bool:

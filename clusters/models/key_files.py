@@ -1,10 +1,18 @@
-"""The panel's copy of a destination's key file, and the one that a drill found."""
+"""The panel's copy of a destination's key file, the one that was found, and losses."""
 
 import base64
+from datetime import datetime, timedelta
 
-from clusters.core.backups.key_file import KeyFiles
+from django.utils import timezone
+
+from clusters.core.backups.key_file import KEY_FILE, KeyFiles
+from clusters.models.audit import AuditEntry, Outcome
 from clusters.models.destination import Place
 from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
+from clusters.models.operation import Via
+
+_LOSS = {"action": "destination.repair", "via": Via.PANEL, "code": "place_key_missing"}
+_LOSS_SHOWN_FOR = timedelta(days=30)
 
 
 def load_key_files(place: Place) -> KeyFiles:
@@ -25,3 +33,19 @@ def store_found_key_file(place: Place, content: bytes) -> None:
     Place.objects.filter(pk=place.pk).update(
         encrypted_found_key_file=place.encrypted_found_key_file
     )
+
+
+def record_key_file_loss(place: Place) -> None:
+    """Record in the audit log that the panel has written a missing key file again."""
+    AuditEntry.objects.create(
+        target=place.name, outcome=Outcome.SUCCEEDED, new={"file": KEY_FILE}, **_LOSS
+    )
+
+
+def find_key_file_loss(place: Place) -> datetime | None:
+    """Return the time of the last such entry, if it is recent."""
+    if not place.is_encrypted:
+        return None
+    since = max(place.created_at, timezone.now() - _LOSS_SHOWN_FOR)
+    entries = AuditEntry.objects.filter(target=place.name, at__gte=since, **_LOSS)
+    return entries.values_list("at", flat=True).first()

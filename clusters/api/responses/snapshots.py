@@ -79,6 +79,9 @@ class PlaceAnswer(Answer):
     has_other_key = described(
         "Some copies cannot be read without the key of the panel that wrote them."
     )
+    key_file_lost_at = described(
+        "When the panel last replaced a missing key file, if within 30 days."
+    )
     account = described("The storage account of an Azure container; otherwise empty.")
     machine_identity = described("It uses the identity of the panel's machine.")
     sas_expires_at = described("When its SAS token expires, if the token says so.")

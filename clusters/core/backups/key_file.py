@@ -3,6 +3,7 @@
 import re
 from dataclasses import dataclass, field
 
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import BackendError
 from clusters.core.text import NOTHING, Text, say
 
@@ -46,6 +47,30 @@ def marker_error(*, lacks_key_file: bool) -> BackendError:
         "Otherwise add a destination with another folder."
     )
     return BackendError(text, code=NO_MARKER, advice=advice)
+
+
+def describe_other_key(*, is_encrypted: bool) -> Text:
+    """The marker of an unencrypted destination would hide a key file."""
+    text = say(
+        "Some copies there cannot be read without the key of the panel that wrote "
+        "them, even with the passphrase: their key file {name} was missing when the "
+        "destination was added, or was replaced. Keep these copies. Get that file "
+        "from an older version in the bucket, from the old panel, or from one of "
+        "its archives there ({command}).",
+        name=KEY_FILE,
+        command=f"head -n 1 ARCHIVE | cut -d' ' -f3 | base64 -d > {KEY_FILE}",
+    )
+    step = say(
+        "Put the file back, then remove the destination and add it again with the "
+        "passphrase of those copies."
+    )
+    if not is_encrypted:
+        step = say(
+            "Put the file back, remove the destination, delete {marker} there, and "
+            "add the destination again with the passphrase of those copies.",
+            marker=MARKER_FILE,
+        )
+    return join_sentences(text, step)
 
 
 def is_well_formed(content: bytes) -> bool:

@@ -37,7 +37,11 @@ from clusters.engine.backups.copy_repair import (
 )
 from clusters.engine.backups.destination_client import create_client
 from clusters.engine.backups.interruption import Interrupted, Interrupter
-from clusters.engine.backups.kept_keys import NeededKey, find_kept_key
+from clusters.engine.backups.kept_keys import (
+    NeededKey,
+    find_kept_key,
+    require_no_kept_key,
+)
 from clusters.engine.backups.key_file_check import check_key_file, keep_reporting
 from clusters.engine.backups.key_sync import has_pending_keys, index_keys, write_keys
 from clusters.engine.backups.segment_copies import (
@@ -316,12 +320,13 @@ class _Sync:
             archives.index()
             with self._collect_errors():
                 unreadable -= repair.replace_manifests(unreadable if may_write else ())
-            paths = _name_unreadable_files(self._destination, files, unreadable)
+            locked = files.select_other_key(unreadable)
+            paths = _name_unreadable_files(self._destination, files, unreadable, locked)
             _update_destination(
                 self._destination,
                 listed_at=began,
                 unreadable_files=paths or None,
-                has_other_key=files.has_other_key(unreadable),
+                has_other_key=bool(locked),
             )
             if wanted_at:
                 own.filter(listing_wanted_at=wanted_at).update(listing_wanted_at=None)
@@ -423,13 +428,16 @@ class _Sync:
 
 
 def _name_unreadable_files(
-    destination: Place, files: ChangeLogDestination, keys: set[str]
+    destination: Place, files: ChangeLogDestination, keys: set[str], locked: set[str]
 ) -> list[str]:
     """Leave out the manifests that this sync deletes, or writes with their data."""
     rows = Snapshot.objects.filter(key__in=keys)
     copied = pending_uploads(destination) | Snapshot.objects.exclude(deleted_at=None)
     handled = rows.filter(pk__in=copied).values_list("key", flat=True) if keys else ()
-    return sorted(map(files.manifest_path, keys.difference(handled)))
+    return sorted(
+        files.data_path(key) if key in locked else files.manifest_path(key)
+        for key in keys.difference(handled)
+    )
 
 
 def _open_or_repair(destination: Place) -> RepairableDestination:
@@ -441,6 +449,7 @@ def _open_or_repair(destination: Place) -> RepairableDestination:
         with keep_reporting(error):
             is_repaired = repair_marker(destination)
         if not is_repaired:
+            require_no_kept_key(destination, create_client(destination), error)
             raise
     return open_destination(destination)
 

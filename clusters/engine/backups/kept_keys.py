@@ -2,6 +2,7 @@
 
 import base64
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from clusters.backups.encryption import KeyMatch, unlock_identity
@@ -9,7 +10,7 @@ from clusters.backups.repairable_destination import RepairableDestination
 from clusters.core.backups.key_file import MARKER_FILE, KeyFiles, is_well_formed
 from clusters.core.errors import BackendError
 from clusters.core.text import say
-from clusters.models import Place
+from clusters.models import KeptKey, Place
 from clusters.models.kept_key import KeptSecrets
 
 
@@ -43,6 +44,12 @@ def find_kept_key(
             if error.code == "key_too_costly":
                 raise
             refusal = error
+            if error.code == "passphrase_wrong":  # the kept file was tested
+                advice = say(
+                    "The panel has kept their key. Remove this destination and add it "
+                    "again with the passphrase that it had before."
+                )
+                refusal = BackendError(error.text, code=error.code, advice=advice)
     # The destination's own files may accept what the kept file does not.
     may_open = is_well_formed(found) or (
         not place.secrets.passphrase and files.has_file(MARKER_FILE)
@@ -50,6 +57,31 @@ def find_kept_key(
     if refusal and not may_open:
         raise refusal
     return None
+
+
+def require_no_kept_key(
+    place: Place, files: RepairableDestination, fault: BackendError
+) -> None:
+    """Raise the fault with other advice if only a kept key opens the copies.
+
+    The sync cannot take that key itself, because it no longer has a passphrase to test.
+    """
+    if not place.secrets.identity:
+        return
+    is_needed = False
+    with suppress(BackendError):  # the fault is reported as it is
+        for kept in KeptKey.load_all():
+            stored = base64.b64decode(kept.locked_identity)
+            found = KeyFiles(stored, files.read_key_file() or b"", kept.is_tested)
+            is_other = kept.identity != place.secrets.identity
+            is_needed |= is_other and _is_needed(place, NeededKey(kept, found))
+    if is_needed:
+        advice = say(
+            "The copies there have a key that the panel kept from a removed "
+            "destination. To use it, remove this destination and add it again with "
+            "the passphrase of those copies."
+        )
+        raise BackendError(fault.text, code=fault.code, advice=advice) from fault
 
 
 def _is_needed(place: Place, key: NeededKey) -> bool:

@@ -21,7 +21,11 @@ from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.engine import epochs
 from clusters.models import Place
-from clusters.models.key_files import load_key_files, store_found_key_file
+from clusters.models.key_files import (
+    load_key_files,
+    record_key_file_loss,
+    store_found_key_file,
+)
 from clusters.models.panel_state import may_make_changes
 
 
@@ -52,6 +56,8 @@ def check_key_file(place: Place, files: RepairableDestination) -> bool:
         if not may_make_changes():
             return False
         files.replace_key_file(keys.stored, found)
+    if found is None:
+        record_key_file_loss(place)
     store_found_key_file(place, b"")
     return True
 
@@ -77,6 +83,11 @@ def _other_key_error(*, is_mixed: bool) -> BackendError:
             "Add a destination with another folder. Keep this one until you no longer "
             "need its snapshots."
         )
+        put_back = say(
+            "If you have put back the key file of those copies, instead remove the "
+            "destination and add it again with their passphrase."
+        )
+        advice = join_sentences(advice, put_back)
         return BackendError(text, code=KEY_FILE_IN_USE, advice=advice)
     advice = say(
         "If the wrong disk is mounted, mount the right one. Otherwise remove the "

@@ -134,7 +134,9 @@ def _read(destination: Place, files: SnapshotDestination, cluster_uuid: str) -> 
     found = _load(files, cluster_uuid)
     own = destination.key_copies.filter(cluster_uuid=cluster_uuid, is_foreign=False)
     if found is None:
-        log.warning("The TLS keys of %s at %s are damaged.", cluster_uuid, destination)
+        log.warning(
+            "The TLS keys of %s at %s cannot be read.", cluster_uuid, destination
+        )
         own.update(is_written=False)
         return
     if own.exists():  # `write_keys` merges the two

@@ -89,7 +89,7 @@ class Command(PanelCommand):
                 self.print_line(
                     explain_delay(_("No worker has checked the destination yet."))
                 )
-            self._offer_drills(destination)
+            self._offer_next_step(destination)
         if destination.reason and not args.json:
             self._explain_failure(destination, is_kept=not is_refused)
         return ExitCode.DONE if destination.usable is not False else ExitCode.FAILED
@@ -101,9 +101,16 @@ class Command(PanelCommand):
             line = self.command_line("remove_destination", destination.name)
             self.print_error(kept % line)
 
-    def _offer_drills(self, destination: DestinationRow) -> None:
+    def _offer_next_step(self, destination: DestinationRow) -> None:
         if destination.usable is False:
             return
+        if destination.copies and not weekly_drill_bytes():  # none is of a cluster here
+            found = _("To list the snapshots there: %(list)s. To restore: %(restore)s")
+            restore = "etcdpanel cluster restore NAME --at latest --as NEW_NAME"
+            commands = {"list": self.command_line("list_snapshots"), "restore": restore}
+            self.print_line(found % commands)
+            if not destination.weekly_drill:
+                return
         self.print_line(describe_weekly_download())
         if destination.weekly_drill:
             self.print_line(describe_schedule(destination.name, is_weekly=True))

@@ -24,6 +24,7 @@ from clusters.queries.backups.destination_repair import (
     is_obsolete,
     is_syncing,
     list_next_commands,
+    list_unusable_data,
 )
 from clusters.queries.texts import translate
 
@@ -66,14 +67,18 @@ class Command(PanelCommand):
         if args.json:
             self.print_json(asdict(repair))
         elif not failure:
-            self._print_result(paths, repair, set(row.faulty_files))
+            self._print_result(args.name, paths, repair, set(row.faulty_files))
         if failure:
             self.print_error(failure)
         is_open = failure or list_next_commands(repair.lost)
         return ExitCode.FAILED if is_open else ExitCode.DONE
 
     def _print_result(
-        self, paths: tuple[str, ...], repair: DestinationRepair, faulty: set[str]
+        self,
+        place: str,
+        paths: tuple[str, ...],
+        repair: DestinationRepair,
+        faulty: set[str],
     ) -> None:
         lost = _("No intact original of these files is left:")
         done = _("Copied again. Repeat the drill to test:")
@@ -98,7 +103,9 @@ class Command(PanelCommand):
                 self.print_line(f"  {name}")
         for command in list_next_commands(repair.lost):
             self.print_line(_("Next step: %s") % command)
-        if not (paths or repair.lost or repair.unreadable):
+        for note in (notes := list_unusable_data(place)):
+            self.print_line(note)
+        if not (paths or repair.lost or repair.unreadable or notes):
             self.print_line(_("No file here is known to be missing or damaged."))
 
 

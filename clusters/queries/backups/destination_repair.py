@@ -9,13 +9,20 @@ from django.db.models import QuerySet
 from django.db.models.functions import Now
 
 from clusters.core.backups.faulty_files import is_repairable
-from clusters.core.backups.key_file import KEY_FILE, KEY_FILE_DIFFERS
+from clusters.core.backups.key_file import (
+    KEY_FILE,
+    KEY_FILE_DIFFERS,
+    describe_other_key,
+)
 from clusters.models import ChangeSegment, Cluster, Place, Snapshot
 from clusters.models.availability import is_here
 from clusters.models.damaged_copies import load_damaged_copies
 from clusters.models.encryption import DecryptionError
+from clusters.models.history import load_history
 from clusters.models.key_files import load_key_files
 from clusters.queries.backups.destinations import find_destination
+from clusters.queries.backups.unreadable_data import describe_baseless_log
+from clusters.queries.texts import translate
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -49,10 +56,26 @@ def destination_repair(name: str) -> DestinationRepair:
     return DestinationRepair(
         files=tuple(sorted(files)),
         lost=tuple(sorted(lost - files)),
-        unreadable=tuple(sorted({*(place.unreadable_files or ())} - files - lost)),
+        unreadable=tuple(sorted(place.unreadable_manifests - files - lost)),
         pending=tuple(place.files_to_repair or ()),
         needs_passphrase=needs_passphrase,
     )
+
+
+def list_unusable_data(name: str) -> list[str]:
+    """Describe the copies that cannot be restored, although they may be intact."""
+    place, found = find_destination(name), []
+    if place.has_other_key:
+        found.append(translate(describe_other_key(is_encrypted=place.is_encrypted)))
+    logged = Snapshot.objects.filter(
+        cluster_uuid__in=place.segments.values("cluster_uuid"), deleted_at=None
+    )
+    for uuid, cluster in dict(
+        logged.values_list("cluster_uuid", "cluster_name")
+    ).items():
+        if (text := describe_baseless_log(uuid, load_history(uuid))) is not None:
+            found.append(f"{cluster}: {translate(text)}")
+    return found
 
 
 def list_next_commands(lost: Collection[str]) -> list[str]:

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 
 from django.db.models import Count, Max, Q, Sum
 
+from clusters.core.backups.key_file import KEY_FILE, describe_other_key
 from clusters.core.backups.sas_tokens import sas_expiry
 from clusters.core.errors import NotFoundError, Problem, advisory_problem
 from clusters.core.text import say
@@ -15,6 +16,7 @@ from clusters.models import Cluster, Host, KeptKey, KeyCopy, Place, PlaceCopy, S
 from clusters.models.audit import AuditEntry, Outcome
 from clusters.models.change_log import load_window
 from clusters.models.damaged_copies import load_damaged_copies
+from clusters.models.key_files import find_key_file_loss
 from clusters.models.machines import machine_key
 from clusters.queries.texts import translate, translate_stored
 
@@ -57,15 +59,25 @@ class DestinationRow:
     sas_expires_at: datetime | None = None
     faulty_files: tuple[str, ...] = ()
     has_other_key: bool = False
+    key_file_lost_at: datetime | None = None
 
     @property
     def other_key_warning(self) -> str:
-        text = say(
-            "Some copies there were encrypted with a key that this destination lacks. "
-            "They cannot be read without the key of the panel that wrote them, even "
-            "with the passphrase."
-        )
+        text = describe_other_key(is_encrypted=self.is_encrypted)
         return translate(text) if self.has_other_key else ""
+
+    @property
+    def lost_key_file_warning(self) -> str:
+        if self.key_file_lost_at is None:
+            return ""
+        text = say(
+            "The key file {name} had disappeared, and the panel wrote it again at "
+            "{time} UTC. Check for an expiry rule or a cleanup job that deletes old "
+            "files there: without this file, a new panel cannot read the copies.",
+            name=KEY_FILE,
+            time=f"{self.key_file_lost_at:%Y-%m-%d %H:%M}",
+        )
+        return translate(text)
 
     @property
     def credentials_note(self) -> str:
@@ -215,7 +227,7 @@ def _row(destination: Place) -> DestinationRow:
     usable = PlaceCopy.usable().filter(place=destination)
     damaged = load_damaged_copies([destination])
     coming = {one.path for one in damaged if not (one.obstacle or one.is_foreign)}
-    faulty = {one.path for one in damaged}.union(destination.unreadable_files or ())
+    faulty = {one.path for one in damaged} | destination.unreadable_manifests
     totals = Snapshot.objects.filter(copies__in=usable, deleted_at=None).aggregate(
         count=Count("pk"), size=Sum("size")
     )
@@ -253,6 +265,7 @@ def _row(destination: Place) -> DestinationRow:
         + len(coming.union(destination.files_to_repair or ())),
         faulty_files=tuple(sorted(faulty)),
         has_other_key=destination.has_other_key,
+        key_file_lost_at=find_key_file_loss(destination),
         looked_at=destination.looked_at,
         created_at=destination.created_at,
     )

@@ -1,5 +1,6 @@
 """Resolve a request for a point-in-time snapshot, and describe what it will hold."""
 
+import math
 import uuid
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -22,7 +23,7 @@ from clusters.core.backups.named_snapshot import find_last_before_reset
 from clusters.core.backups.origin import describe_deleted_owner, describe_owner
 from clusters.core.backups.rewind import describe_leases
 from clusters.core.clock import format_time
-from clusters.core.errors import NotFoundError, SpecError, field_error
+from clusters.core.errors import NotFoundError, Problem, SpecError, field_error
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.models import Cluster, Installation, Snapshot
 from clusters.models.clock import database_now
@@ -32,6 +33,7 @@ from clusters.queries.backups.lease_preview import preview_contents
 from clusters.queries.backups.recorded_changes import read_events
 from clusters.queries.backups.restore_validation import snapshot_cluster
 from clusters.queries.backups.snapshots import SnapshotRow, get_snapshot, snapshot_rows
+from clusters.queries.backups.unreadable_data import describe_baseless_log
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.lookup import refuse_earlier_cluster
 from clusters.queries.past_times import parse_restore_time
@@ -166,18 +168,31 @@ def find_point(target: RewindTarget) -> Choice:
         )
 
     history = load_history(target.cluster_uuid)
-    if target.is_latest:
-        if target.cluster and not any(one.snapshots for one in history.branches):
-            refuse_earlier_cluster(
-                Snapshot.taken.filter(deleted_at=None), target.cluster.name, "at"
-            )
-        return choose(history, wanted)
+    has_snapshots = any(one.snapshots for one in history.branches)
+    if target.is_latest and target.cluster and not has_snapshots:
+        refuse_earlier_cluster(
+            Snapshot.taken.filter(deleted_at=None), target.cluster.name, "at"
+        )
     try:
+        if target.is_latest:
+            return choose(history, wanted)
         return choose(history, wanted, _read_clock().timestamp(), read_times)
     except SpecError as error:
         if not base and error.problems[0].code == TIME_BEFORE_WINDOW:
             _refuse_predecessor(target, wanted)
+        _refuse_baseless(target, history, error.problems[0])
         raise
+
+
+def _refuse_baseless(target: RewindTarget, history: History, found: Problem) -> None:
+    """Add to a refusal that later changes are stored, if they lack their base."""
+    at = target.at.timestamp() if target.at else math.inf
+    if (later := describe_baseless_log(target.cluster_uuid, history, at)) is None:
+        return
+    text = found.text
+    if found.code == TIME_BEFORE_WINDOW:  # it would say that the log ends earlier
+        text = say("For the older data that can be restored, choose `latest`.")
+    raise SpecError([replace(found, text=join_sentences(later, text))])
 
 
 def _refuse_predecessor(target: RewindTarget, wanted: Wanted) -> None:

@@ -17,6 +17,7 @@ from clusters.core.errors import SpecError
 from clusters.queries.backups.destination_repair import (
     destination_repair,
     list_next_commands,
+    list_unusable_data,
 )
 from clusters.queries.texts import translate
 from clusters.web.responses import get_actor, requires
@@ -70,6 +71,7 @@ def repair(request: HttpRequest, name: str) -> HttpResponse:
         "place": queries.destination_row(name),
         "repair": found,
         "commands": "\n".join(list_next_commands(found.lost)),
+        "unusable": list_unusable_data(name),
         "unreadable_note": translate(UNREADABLE),
         "form": form,
     }

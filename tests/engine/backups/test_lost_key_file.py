@@ -1,5 +1,7 @@
 """The panel writes a lost marker or key file again, and never drops the only key."""
 
+import base64
+import re
 import shutil
 import threading
 import uuid
@@ -27,7 +29,8 @@ from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError, PanelError, Unavailable
 from clusters.core.text import quote
 from clusters.engine.backups.destination_sync import open_destination
-from clusters.models import AuditEntry, KeptKey, Place, Snapshot
+from clusters.management.commands import add_destination
+from clusters.models import AuditEntry, ChangeSegment, Cluster, KeptKey, Place, Snapshot
 from clusters.models.reencryption import reencrypt_all
 from clusters.queries.advisory import collect_advisory
 from tests.engine.backups import test_faulty_copies as faulty
@@ -262,7 +265,8 @@ def test_a_wrong_passphrase_changes_nothing(vault, entered, code):
     expire(vault)
     remove()
     before = contents(vault)
-    assert add_again(vault, entered).code == code
+    row = add_again(vault, entered)
+    assert (row.code, "damaged" in row.cure) == (code, False)
     assert (remove(), contents(vault)) == ({}, before)
     add_again(vault)
     assert_recovered()
@@ -287,10 +291,12 @@ def test_a_mount_point_does_not_use_up_the_kept_key(vault):
     unmount(vault)
     remove()
     assert add_again(vault).usable
-    assert not remove()
     shutil.rmtree(vault)
     vault.with_name("disk").rename(vault)
-    add_again(vault)
+    assert "remove this destination and add it again" in sync().cure
+    remove()
+    assert add_again(vault).usable
+    KeptKey.objects.get().delete()  # the key that the mount point got
     assert_recovered()
 
 
@@ -373,6 +379,70 @@ def test_copies_without_any_key_are_reported(vault, manage, admin_client, entere
     for file in vault.glob("*/*.db.age"):
         file.unlink()
     assert not sync().has_other_key
+
+
+@pytest.mark.parametrize(
+    ("entered", "has_new_copy"), [(PASSPHRASE, False), (PASSPHRASE, True), ("", False)]
+)
+def test_a_new_panel_advises_putting_the_key_file_back(
+    vault, manage, admin_client, monkeypatch, entered, has_new_copy
+):
+    monkeypatch.setattr(faulty.command, "_wait", lambda _: sync())
+    approve_archives(ACTOR, "vault")
+    sync()
+    drop_original()
+    expire(vault)
+    remove("only_key")
+    Snapshot.objects.all().delete()
+    ChangeSegment.objects.all().delete()
+    shutil.rmtree(next(vault.parent.glob("home/*/*/changes")))
+
+    assert add_again(vault, entered).faulty_files == ()
+
+    for told in (
+        manage("list_destinations").out,
+        manage("repair_destination", "vault").out,
+        admin_client.get("/destinations/vault/repair/").text,
+    ):
+        assert f"{KEY_FILE} was missing" in told
+        assert not re.search("damaged|delete its files", told, re.IGNORECASE)
+    assert "All files stay" in admin_client.get(REMOVAL).text
+    if has_new_copy:
+        open_destination(Place.objects.get()).save_keys(str(uuid.uuid4()), {})
+    line = max(vault.glob("panel-*/*")).read_bytes().partition(b"\n")[0]
+    (vault / KEY_FILE).write_bytes(base64.b64decode(line.split()[2], validate=True))
+    if entered:
+        assert "add it again" in sync().cure
+    remove()
+    if not entered:
+        (vault / MARKER_FILE).unlink()
+    assert not add_again(vault).has_other_key
+    KeptKey.objects.all().delete()  # the new panel's key
+    assert_recovered()
+
+
+def test_a_key_file_that_was_written_again_is_reported(vault, manage, admin_client):
+    flip_byte(vault / KEY_FILE)
+    assert sync().key_file_lost_at is None
+    expire(vault)
+    sync()
+
+    assert sync().usable
+
+    assert "Check for an expiry rule" in manage("list_destinations").out
+    assert "Check for an expiry rule" in admin_client.get("/destinations/").text
+    assert AuditEntry.objects.get(action="destination.repair").via == "panel"
+    assert "destination.repair" in manage("list_audit").out
+
+
+def test_a_new_panel_says_how_to_restore_what_it_found(vault, manage, monkeypatch):
+    remove()
+    Cluster.objects.update(taken_over_by="another panel")
+    (file := vault.with_name("passphrase")).write_text(PASSPHRASE)
+    monkeypatch.setattr(add_destination, "wait_for_sync", lambda _: sync())
+    added = manage("add_destination", "vault", str(vault), f"--passphrase-file={file}")
+    assert "cluster restore" in added.out
+    assert "drill" not in added.out
 
 
 def test_copies_beside_another_key_file_are_read_in_another_folder(vault):
