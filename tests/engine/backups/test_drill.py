@@ -128,8 +128,6 @@ def test_a_drill_waits_for_a_snapshots_copy(add, take, drill, sync_while_waiting
 
 def test_a_drill_waits_for_a_repair(nas, drill, sync_while_waiting):
     (nas / "etcdpanel.json").unlink()
-    actions.check_destination(ACTOR, "nas")
-    sync_destinations()
     assert drill().code == "drill_files_faulty"
     repair_destination(ACTOR, "nas")
     assert queries.destination_row("nas").waiting == 1
