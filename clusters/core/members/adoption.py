@@ -71,13 +71,15 @@ class FoundResources:
     """Members and volumes of one cluster found on its hosts.
 
     `repositories` maps each host to its image repository. `unchecked` has the volumes
-    of former members that could not be compared with the cluster's data.
+    of former members that could not be compared with the cluster's data. `removed` has
+    the members whose removal the hosts show; it counts only without a member list.
     """
 
     members: Mapping[str, FoundMember]
     volumes: tuple[FoundVolume, ...] = ()
     repositories: Mapping[str, str] = field(default_factory=dict)
     unchecked: frozenset[str] = frozenset()
+    removed: frozenset[str] = frozenset()
 
     @property
     def reports(self) -> list[MemberReport]:
@@ -143,22 +145,46 @@ def find_unlisted(
 
 
 def possible_entries(
-    member: MemberSpec, names: Iterable[str], listed: Iterable[ListedMember]
+    spec: ClusterSpec, member: MemberSpec, listed: Iterable[ListedMember]
 ) -> list[ListedMember]:
-    """Leave out the entries of the other members among `names`.
+    """Leave out the entries of other members, whether or not they are defined.
 
     A peer URL alone identifies no member: a later one may have been given its port.
+    Another name is the member's only with its ID, as after a start by hand.
     """
-    others = set(names) - {member.name}
-    return [entry for entry in listed if entry.name not in others]
+    others = {other.name for other in spec.members} - {member.name}
+    return [
+        entry
+        for entry in listed
+        if entry.name in {"", member.name}
+        or (entry.id == spec.member_id(member) and entry.name not in others)
+    ]
 
 
 def has_left(spec: ClusterSpec, member: MemberSpec, found: FoundResources) -> bool:
-    """Return whether a member has no instance and is not in etcd's member list."""
+    """Return whether a member has no instance and no longer belongs to the cluster."""
     if member.role == Role.PROXY or member.name in found.members:
         return False
-    listed = possible_entries(member, found.members, found.listed)
-    return bool(found.listed) and _listed(spec, member, listed) is None
+    if not found.listed:
+        return member.name in found.removed
+    entry = _listed(spec, member, found.listed)
+    return entry is None or (not entry.name and has_lost_its_ports(spec, member, found))
+
+
+def has_lost_its_ports(
+    spec: ClusterSpec, member: MemberSpec, found: FoundResources
+) -> bool:
+    """Return whether a newer member has its ports, which only a removal releases."""
+    url, ports = spec.peer_url(member), {member.client_port, member.peer_port}
+    newer = (one for one in found.members.values() if not one.is_recorded)
+    return any(
+        one.config.peer_url == url
+        or (
+            one.host == member.host
+            and not ports.isdisjoint((one.config.client_port, one.config.peer_port))
+        )
+        for one in newer
+    )
 
 
 def derive_running_spec(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
@@ -320,6 +346,46 @@ def _members(spec: ClusterSpec, found: FoundResources) -> Iterator[MemberSpec]:
         else:
             member = _without_instance(spec, defined[name], found)
         yield _with_identity(spec, member, found)
+    for entry in found.listed:
+        if entry.name not in defined and (added := _from_entry(spec, entry, found)):
+            yield _with_identity(spec, added, found)
+
+
+def _from_entry(
+    spec: ClusterSpec, entry: ListedMember, found: FoundResources
+) -> MemberSpec | None:
+    """Return a listed member that has one newer volume, but no container or process.
+
+    Return None if its URLs do not show its ports on the host.
+    """
+    candidates = found.candidates(entry.name)
+    if len(candidates) != 1:
+        return None
+    volume = candidates[0]
+    member = MemberSpec(
+        name=entry.name,
+        host=volume.host,
+        volume=volume.name,
+        client_port=0,
+        peer_port=0,
+    )
+    return _with_listed_ports(spec, member, entry)
+
+
+def _with_listed_ports(
+    spec: ClusterSpec, member: MemberSpec, entry: ListedMember
+) -> MemberSpec | None:
+    """Apply the entry's URLs; None if they do not show the ports on the host."""
+    peer = parse_url(next(iter(entry.peer_urls), ""))
+    client = parse_url(next(iter(entry.client_urls), ""))
+    if peer is None or client is None:
+        return None
+    member = replace(member, client_port=client.port, peer_port=peer.port)
+    if spec.is_published and _IPV4.fullmatch(peer.host):
+        member = replace(member, published_address=peer.host)
+    if spec.peers_by_name(member) or spec.peer_url(member) not in entry.peer_urls:
+        return None
+    return member
 
 
 def _with_advertised_host(
@@ -368,6 +434,9 @@ def _without_instance(
     If there are several candidates, none is guessed: the member gets the name of a
     nonexistent volume and so counts as lost.
     """
+    entry = _listed(spec, member, found.listed)
+    if entry and entry.id != spec.member_id(member):  # it has joined again
+        member = _with_listed_ports(spec, member, entry) or member
     candidates = found.candidates(member.name)
     if not candidates:
         return member
@@ -400,7 +469,7 @@ def _listed(
     spec: ClusterSpec, member: MemberSpec, listed: Collection[ListedMember]
 ) -> ListedMember | None:
     url = spec.peer_url(member)
-    own = possible_entries(member, (m.name for m in spec.members), listed)
+    own = possible_entries(spec, member, listed)
     same = (m for m in own if url in m.peer_urls or m.name == member.name)
     return next(same, None)
 

@@ -98,12 +98,11 @@ def derive_definition(
     draft: ClusterSpec, found: FoundResources, object_ids: Sequence[str]
 ) -> OutdatedDefinition:
     """Return the definition to store, with notes for the admin."""
-    spec = derive_running_spec(draft, found)
     listed = {member.name for member in found.listed}
     # The volume of a member without an instance may hold its current data.
     absent = listed - found.members.keys()
-    unused = (old for old in spec.old_data if listed and old.member not in absent)
-    spec = replace(spec, old_data=tuple(unused))
+    volumes = tuple(v for v in found.volumes if listed and v.member not in absent)
+    spec = derive_running_spec(draft, replace(found, volumes=volumes))
     return OutdatedDefinition(
         generation=0,
         spec=spec,

@@ -217,7 +217,9 @@ def _compare(
     if not (unlisted or inventory.unrecorded):
         return result
     unchecked = frozenset(spec.volume(m) for m in unlisted if verdicts[m.name] is None)
-    remaining = replace(found.without(verdicts), unchecked=unchecked)
+    absent = (m for m in spec.peers if m.name not in {*found.members, *exempt})
+    removed = frozenset(m.name for m in absent if not serves and data.was_removed(m))
+    remaining = replace(found.without(verdicts), unchecked=unchecked, removed=removed)
     return replace(result, outdated=_describe(inventory, remaining))
 
 

@@ -1,11 +1,11 @@
-"""Find out whether members that etcd no longer lists have writes of their own."""
+"""Find out from WALs whether members have left, and have writes of their own."""
 
 import logging
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.log_summary import LogSummary, has_own_writes
-from clusters.core.members.adoption import FoundResources
+from clusters.core.members.adoption import FoundResources, has_lost_its_ports
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.drivers.base import OfflineSnapshotSpec
 from clusters.drivers.restore_support import DATA_DAMAGED
@@ -39,12 +39,24 @@ class UnlistedData:
 
     def has_own_writes(self, member: MemberSpec) -> bool | None:
         """Return None if the data cannot be read or compared."""
+        return self._judge(member, self._describe_state(member), self._compare)
+
+    def was_removed(self, member: MemberSpec) -> bool:
+        """Return whether ports or another member's WAL show its removal."""
+        states = map(self._describe_state, (member, *self._list_witnesses()))
+        state = " ".join(("removed", *states))
+        return bool(self._judge(member, state, self._find_removal))
+
+    def _judge(
+        self,
+        member: MemberSpec,
+        state: str,
+        decide: Callable[[MemberSpec], bool | None],
+    ) -> bool | None:
         if member.host not in self._inventory.hosts:
             return None
-        state = self._describe_state(member)
         try:
-            is_known = state in self._earlier
-            verdict = self._earlier[state] if is_known else self._compare(member)
+            verdict = self._earlier[state] if state in self._earlier else decide(member)
         except BackendError as error:
             log.warning("The WAL of %s was not compared: %s", member.name, error)
             return None
@@ -75,6 +87,29 @@ class UnlistedData:
             (r.raft_index for r in self._found.reports if r.serves), default=0
         )
         return has_own_writes(own, self._read_serving(), committed)
+
+    def _list_witnesses(self) -> list[MemberSpec]:
+        return [m for m in self._spec.peers if m.name in self._found.members]
+
+    def _find_removal(self, member: MemberSpec) -> bool:
+        own = self._read_intact(member)
+        if own is None and self._found.candidates(member.name):
+            return False
+        # If it has joined again, it has another ID and maybe other ports.
+        defined = self._spec.member_id(member)
+        identity = own.member_id if own else defined
+        if identity == defined and has_lost_its_ports(self._spec, member, self._found):
+            return True
+        summaries = filter(None, map(self._read_intact, self._list_witnesses()))
+        return any(identity in summary.removed for summary in summaries)
+
+    def _read_intact(self, member: MemberSpec) -> LogSummary | None:
+        try:
+            return self._read(member)
+        except BackendError as error:
+            if error.code != DATA_DAMAGED:
+                raise
+            return None
 
     def _read_serving(self) -> Iterator[LogSummary]:
         for member in self._spec.voters:

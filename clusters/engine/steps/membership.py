@@ -246,7 +246,7 @@ def _find_entry(
     `by_name` falls back to the name, in case its URL was changed externally.
     """
     url = spec.peer_url(member)
-    own = possible_entries(member, (m.name for m in spec.members), listed)
+    own = possible_entries(spec, member, listed)
     found = [one for one in own if url in one.peer_urls]
     if not found and by_name:
         found = [one for one in listed if one.name == member.name]

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from clusters.core.etcd.ids import as_hex, as_hex_or_empty
+from clusters.core.members.adoption import possible_entries
 from clusters.core.observed import ListedMember, MemberReport, ObservedInstance
 from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.text import say
@@ -79,7 +80,7 @@ class UpdatePeerUrl(StepHandler):
 
 def _find_entry(job: Job, listed: MembershipState | None) -> ListedMember | None:
     """Find the entry by ID, or by name: a manual restore gives members other IDs."""
-    members = listed.members if listed else ()
+    members = possible_entries(job.spec, job.member, listed.members if listed else ())
     found = [one for one in members if one.id == job.spec.member_id(job.member)]
     found += [one for one in members if one.name == job.member.name]
     return found[0] if found else None

@@ -203,7 +203,7 @@ class Engine(VersionLayer):
             "member_id": data.member_id,
             "cluster_id": data.cluster_id,
             "last_write": data.revision,
-            "removed": [data.member_id] if data.is_removed else [],
+            "removed": [data.member_id] if data.is_removed else data.removed,
             "forced_out": data.forced_out,
         }
 

@@ -50,6 +50,7 @@ class MembershipLayer(DiscoveryLayer):
         for one in self._all_data(data):
             del one.initial[name], one.ids[name]
             one.learners.discard(identity)
+            one.removed = (*one.removed, identity)
         for instance, one in self.running():
             if one.member_id == identity:
                 self.end(instance, [fatal(REMOVED)], 0)

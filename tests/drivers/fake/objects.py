@@ -34,6 +34,7 @@ class Data:
     leader: int = 0  # preferred leader, while it runs
     users: dict[str, str] = field(default_factory=dict)  # non-empty enables auth
     auth: dict = field(default_factory=dict)  # see FakeAuthStore
+    removed: tuple = ()  # IDs that a request removed
     forced_out: tuple = ()  # IDs that force-new-cluster removed, with the next revision
 
     @property

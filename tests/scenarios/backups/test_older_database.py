@@ -1,6 +1,7 @@
 """The panel's advice heals real members that differ from its database."""
 
 import re
+import shutil
 import subprocess
 from contextlib import ExitStack, closing
 
@@ -79,6 +80,14 @@ def stop_members(driven, name):
                 container.kill()
 
 
+def remove_process(panel, name, member):
+    """Remove a member's process and its folder, and keep its data."""
+    processes = find_member_processes(panel, name)
+    kill([p for p in processes if f"--name={member}" in p.cmdline()])
+    (folder,) = panel.home.path.glob(f"**/instances/{name}-{member}")
+    shutil.rmtree(folder)
+
+
 def await_code(driven, name, code):
     def is_shown(cluster):
         return cluster["verdict"]["code"] == code and not cluster["operation"]
@@ -137,6 +146,46 @@ def test_the_advice_after_an_older_database_keeps_every_write(
         assert endpoints(driven, name) == current[name]
         assert len(current[name]) == CHANGES[change][3]
         assert read_keys(driven, name) == {"before", "after"}
+
+
+@pytest.mark.parametrize("state", ["running", "down", "without a process"])
+def test_one_adoption_drops_the_members_whose_ports_were_reused(
+    prefix, driven, state, tmp_path
+):
+    name, panel, backup = prefix, driven.panel, tmp_path / "backup"
+    path = f"/clusters/{name}/"
+    wanted = ports(5) | {"size": 5, "version": version("3.6")}
+    driven.succeeded(driven.create(name, "local", **wanted))
+    put(endpoints(driven, name)[0], "before")
+    before = endpoints(driven, name)
+    copy_database(panel.home.database, backup)
+    for member in ("etcd5", "etcd4", "etcd3"):
+        query = f"confirm={member}&accept=size_even"
+        submit_and_wait(driven, "DELETE", f"{path}members/{member}/?{query}")
+    submit_and_wait(driven, "POST", f"{path}resize/", {"size": 3})
+    put(endpoints(driven, name)[0], "after")
+    assert endpoints(driven, name) == before[:3]
+
+    def list_members():
+        members = driven.await_check(name)["members"]
+        return [(member["name"], member["id"]) for member in members]
+
+    current = list_members()
+    panel.end()
+    if state == "down":
+        stop_members(driven, name)
+    elif state == "without a process":
+        remove_process(panel, name, "etcd6")
+    copy_database(backup, panel.home.database)
+    panel.start()
+
+    differences = await_code(driven, name, "definition_outdated")["outdated"]
+    assert "etcd3 is no longer a member." in differences["differences"]
+    follower = RealFollower(driven, name)
+    follower.follow()
+    assert follower.actions == ["adopt"]
+    assert list_members() == current
+    assert read_keys(driven, name) == {"before", "after"}
 
 
 def start_forced(stack, command):
