@@ -492,6 +492,14 @@ def _unused_volumes(
         **{(v.host, v.name): v.member for v in found.volumes if not v.is_recorded},
     }
     kept = {old.volume for old in before.old_data if not old.expires}
+    # A newer member without an instance is not adopted, but may still be a member.
+    adopted, listed = {m.name for m in after.members}, {m.name for m in found.listed}
+    kept |= {
+        v.name
+        for v in found.volumes
+        if not v.is_recorded and v.member not in adopted
+        if not listed or v.member in listed
+    }
     days = dict.fromkeys(kept | found.unchecked, UNCHECKED_VOLUME_DAYS)
     return tuple(
         OldData(

@@ -224,3 +224,11 @@ def test_removing_the_removed_member_evicts_no_other(
     monkeypatch.setattr(DefinitionGuard, "check", lambda *_: None)
     assert change("remove", "etcd1").state == "succeeded"
     assert_only_real_members()
+
+
+def test_the_volume_of_a_newer_member_that_was_not_adopted_never_expires(instances):
+    driver, instance = instances.pop()
+    driver.remove_instance(instance)
+    adopt_while_down(instances)
+    old_data = Cluster.objects.get().to_spec().old_data
+    assert [old.expires for old in old_data if old.member == "etcd4"] == [False]
