@@ -153,6 +153,7 @@ def test_body_defaults_match_request_defaults():
 
 # These need an answer from etcd, or apply only to managed or to external clusters.
 READS_THAT_CONFLICT = {
+    "/api/v1/clusters/{name}/disconnect/",
     "/api/v1/clusters/{name}/auth/",
     "/api/v1/clusters/{name}/auth/changes/",
     "/api/v1/clusters/{name}/auth/roles/",

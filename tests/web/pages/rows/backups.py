@@ -59,6 +59,7 @@ def store_backups():
         name="s3-eu",
         where={"address": "s3://backups/etcd"},
         is_encrypted=True,
+        has_other_key=True,
         drills_since=timezone.now(),
         unreadable_files=["0d5b8a52/2026-12-18T14-00-00Z-r1.json.age"],
     )
