@@ -3,7 +3,6 @@
 import base64
 import os
 import shutil
-import time
 import uuid
 from dataclasses import replace
 
@@ -67,7 +66,9 @@ def vault(monkeypatch, settings, tmp_path, form, passphrase):
     for module in (destination, encryption):
         monkeypatch.setattr(module, "lock_identity", lock_quickly)
     form("snapshot", tls=True)
-    cluster, now = str(Cluster.objects.get().pk), int(time.time()) - 100
+    # Tests share the snapshot. Later segments would be changes without their base.
+    taken_at = Snapshot.objects.get().taken_at
+    cluster, now = str(Cluster.objects.get().pk), int(taken_at.timestamp()) - 100
     log = ChangeLogFolder(wiring.get_snapshot_catalog().folder.root, cluster)
     for n in (1, 2, 3):
         segment = Segment(
