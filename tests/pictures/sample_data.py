@@ -147,9 +147,10 @@ def _observe(cluster, sample) -> None:
     definition = cluster.to_spec()
     members = []
     for number, member in enumerate(cluster.members.order_by("ordinal")):
-        serves = number < sample.serving
-        status = MemberStatus.STARTED if serves else sample.rest
+        runs = number < sample.serving
+        status = MemberStatus.STARTED if runs else sample.rest
         has_quorum = sample.serving > sample.size // 2
+        serves = runs and has_quorum
         facts = builders.member_facts(
             definition,
             member.name,
@@ -158,10 +159,10 @@ def _observe(cluster, sample) -> None:
             db_size=420 * MB,
             db_size_in_use=310 * MB,
             raft_index=184_220,
-            why=None if serves else say("connection refused").as_json(),
+            why=None if runs else say("connection refused").as_json(),
         )
         Observation.keep(status, facts, member=member)
-        age = timedelta(days=12) if serves else timedelta(minutes=4)
+        age = timedelta(days=12) if runs else timedelta(minutes=4)
         Observation.objects.filter(member=member).update(since=timezone.now() - age)
         members.append(MemberHealth(name=member.name, status=status, serves=serves))
     summary = summarize_health(members)
