@@ -12,9 +12,9 @@ from typing import Any
 
 from clusters.core.etcd.access import Endpoint, MemberAccess
 from clusters.core.external.data_scripts import as_file_name
-from clusters.core.external.repair_source import RepairSource
-from clusters.core.external.restore_targets import RestoreTarget
 from clusters.core.external.survey import build_survey
+from clusters.core.repair.repair_source import RepairSource
+from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.etcd.external.survey import probe_endpoints
 from tests import dependencies
 from tests.diagnose import DEFINE_ETCDPANEL, connection_flags, read_report

@@ -36,14 +36,14 @@ from clusters.core.closing import Closing
 from clusters.core.diagnose.raft_files import RaftFiles
 from clusters.core.diagnose.wal_facts import with_wal_facts
 from clusters.core.errors import BackendError, SpecError
-from clusters.core.external.repair.copies import (
+from clusters.core.repair.copies import (
     DIFFERING,
     FINGERPRINT_LENGTH,
     Comparison,
     DataCopy,
     Difference,
 )
-from clusters.core.external.repair.fingerprints import ComparedFiles
+from clusters.core.repair.fingerprints import ComparedFiles
 from clusters.core.text import NOTHING, Text, quote, say
 from clusters.disk import describe_os_error
 from clusters.etcd.raft_files import format_commit

@@ -14,9 +14,9 @@ from typing import IO, NamedTuple
 
 from clusters.backups.bbolt import DamagedDatabaseError, Database
 from clusters.backups.contents import iter_revisions, read_length_prefixed
-from clusters.core.external.repair.copies import Relation
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.protobuf import decode_varint
+from clusters.core.repair.copies import Relation
 
 _PARTS = 256
 _REVISIONS_PER_CHUNK = 100_000

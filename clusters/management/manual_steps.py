@@ -6,8 +6,8 @@ from pathlib import Path
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
-from clusters.core.external.manual_steps import Script
-from clusters.core.external.repair.fingerprints import as_word
+from clusters.core.repair.fingerprints import as_word
+from clusters.core.repair.manual_steps import Script
 from clusters.management.files import write_files
 from clusters.queries.backups.restore_commands import RestoreStepView
 

@@ -7,7 +7,7 @@ from tests.clients.installed_etcd import HOST_PATH, InstalledEtcd
 from tests.clients.kubernetes import api_server
 from tests.clients.patroni import assert_setting_reaches_all, patroni
 from tests.clients.repair_by_hand import ByHand
-from tests.clients.repair_runs import (
+from tests.engine.repair.repair_runs import (
     Operator,
     heal,
     kill,

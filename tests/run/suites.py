@@ -69,6 +69,7 @@ SUITES: tuple[Suite, ...] = (
         "external",
         ("tests/scenarios/external", "tests/engine/external", "tests/engine/checkup"),
     ),
+    Suite("repair", ("tests/engine/repair",)),
     Suite("scenarios-tls", ("tests/scenarios/tls",)),
     Suite("launcher", ("tests/up",)),
     Suite("faults-outside", ("tests/faults/outside",)),

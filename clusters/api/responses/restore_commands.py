@@ -2,7 +2,7 @@
 
 from clusters.api.responses.base import Answer
 from clusters.api.responses.derived import derived_from, described
-from clusters.core.external.manual_steps import Script
+from clusters.core.repair.manual_steps import Script
 from clusters.queries.backups.restore_commands import (
     RestoreCommandsView,
     RestoreStepView,

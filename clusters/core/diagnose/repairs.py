@@ -18,12 +18,12 @@ from clusters.core.external.member_repair import MemberRejoin, MemberRepair
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.quorum_repair import QuorumRepair
 from clusters.core.external.repair_machines import Machines
-from clusters.core.external.repair_source import RepairSource
-from clusters.core.external.restore_targets import INSTALLERS, OTHER, RestoreTarget
 from clusters.core.external.snapshots import detect_application
 from clusters.core.external.summary import is_silent
 from clusters.core.health.alarms import corrupt_members
 from clusters.core.health.issue import IssueCode
+from clusters.core.repair.repair_source import RepairSource
+from clusters.core.repair.restore_targets import INSTALLERS, OTHER, RestoreTarget
 from clusters.core.text import say
 
 _IF_ALL_DOWN = say(

@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 from clusters.core.analysis.results import AnalysisResult
 from clusters.core.cluster_finding import Finding, Severity
-from clusters.core.external.manual_steps import ManualStep
 from clusters.core.external.member_health import CheckedMember
+from clusters.core.repair.manual_steps import ManualStep
 from clusters.core.text import Text
 
 

@@ -6,7 +6,7 @@ from clusters.core.cluster_finding import Severity
 from clusters.core.diagnose.raft_files import AppliedState, RaftFiles
 from clusters.core.diagnose.startup import find_pending, judge_startup
 from clusters.core.etcd.ids import as_hex_or_empty
-from clusters.core.external.repair.copies import DataCopy
+from clusters.core.repair.copies import DataCopy
 from clusters.core.text import say
 
 # With any other fault, the WAL's writes are still known.

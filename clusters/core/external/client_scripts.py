@@ -6,8 +6,8 @@ A linearizable read proves a quorum. `endpoint health` would also fail under an 
 from collections.abc import Sequence
 from shlex import join, quote
 
-from clusters.core.external.restore_scripts import certificate_lines, subshell
-from clusters.core.external.restore_targets import Installer
+from clusters.core.repair.restore_scripts import certificate_lines, subshell
+from clusters.core.repair.restore_targets import Installer
 
 RETRY = (
     "retry() {",

@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 
 from clusters.core.external.inspection_steps import inspection_steps
-from clusters.core.external.manual_steps import STOP_CLIENTS, ManualStep
 from clusters.core.external.repair_machines import Machines
-from clusters.core.external.repair_source import RepairSource
-from clusters.core.external.restore_targets import RestoreTarget
 from clusters.core.external.service_scripts import stop_given_up_script
+from clusters.core.repair.manual_steps import STOP_CLIENTS, ManualStep
+from clusters.core.repair.repair_source import RepairSource
+from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.core.text import say, sentences
 
 

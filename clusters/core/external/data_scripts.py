@@ -14,10 +14,10 @@ from clusters.core.external.machine_scripts import (
     Machine,
     warn_lines,
 )
-from clusters.core.external.manual_steps import digest
-from clusters.core.external.repair.copies import FINGERPRINT_LENGTH
-from clusters.core.external.repair.fingerprints import FOLDER, SUFFIX, as_word
-from clusters.core.external.restore_scripts import subshell
+from clusters.core.repair.copies import FINGERPRINT_LENGTH
+from clusters.core.repair.fingerprints import FOLDER, SUFFIX, as_word
+from clusters.core.repair.manual_steps import digest
+from clusters.core.repair.restore_scripts import subshell
 
 # A member without a quorum still writes its WAL, which tar reports with exit code 1.
 ARCHIVE = r"""archive() {

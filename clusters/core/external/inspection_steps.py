@@ -4,11 +4,11 @@ from collections.abc import Iterator, Sequence
 
 from clusters.core.external import data_scripts
 from clusters.core.external.machine_scripts import Machine, look_script
-from clusters.core.external.manual_steps import ManualStep, Script
-from clusters.core.external.own_procedures import TALOS_SAVE
-from clusters.core.external.repair.fingerprints import FOLDER, SUFFIX
 from clusters.core.external.repair_machines import Machines
-from clusters.core.external.restore_targets import TALOS
+from clusters.core.repair.fingerprints import FOLDER, SUFFIX
+from clusters.core.repair.manual_steps import ManualStep, Script
+from clusters.core.repair.own_procedures import TALOS_SAVE
+from clusters.core.repair.restore_targets import TALOS
 from clusters.core.text import Text, say, sentences
 
 _COMPARE = f"etcdpanel diagnose --compare {FOLDER}/*{SUFFIX}"

@@ -6,11 +6,11 @@ from clusters.core.etcd.releases import Version
 from clusters.core.external import data_scripts
 from clusters.core.external import join_scripts as scripts
 from clusters.core.external.machine_scripts import Machine
-from clusters.core.external.manual_steps import ManualStep
 from clusters.core.external.repair_machines import Machines
-from clusters.core.external.restore_scripts import subshell
-from clusters.core.external.restore_targets import Installer
 from clusters.core.external.survivor_scripts import is_restored_lines
+from clusters.core.repair.manual_steps import ManualStep
+from clusters.core.repair.restore_scripts import subshell
+from clusters.core.repair.restore_targets import Installer
 from clusters.core.text import Text, say, sentences
 
 _FIRST_WITH_LEARNERS = Version(3, 4, 0)

@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Sequence
 
 from clusters.core.external.machine_scripts import keep_off_script
-from clusters.core.external.manual_steps import ManualStep
 from clusters.core.external.repair_machines import Machines
+from clusters.core.repair.manual_steps import ManualStep
 from clusters.core.text import say
 
 

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from shlex import quote
 
 from clusters.core.external.members import ExternalMember
-from clusters.core.external.restore_scripts import REQUIRE_STOPPED, subshell
-from clusters.core.external.restore_targets import (
+from clusters.core.repair.restore_scripts import REQUIRE_STOPPED, subshell
+from clusters.core.repair.restore_targets import (
     NAME_PLACEHOLDER,
     STOPPED_POD,
     Installer,

@@ -4,15 +4,16 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from clusters.core.errors import ConflictError
-from clusters.core.external import client_scripts, own_procedures, service_scripts
+from clusters.core.external import client_scripts, service_scripts
 from clusters.core.external.inspection_steps import inspection_steps
 from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
-from clusters.core.external.manual_steps import ManualStep, Script, digest
-from clusters.core.external.repair.assumptions import AssumedCluster
-from clusters.core.external.repair.facts import Plan, StepKind
 from clusters.core.external.repair_machines import Machines
-from clusters.core.external.repair_source import RepairSource
-from clusters.core.external.restore_targets import RestoreTarget
+from clusters.core.repair import own_procedures
+from clusters.core.repair.assumptions import AssumedCluster
+from clusters.core.repair.facts import Plan, StepKind
+from clusters.core.repair.manual_steps import ManualStep, Script, digest
+from clusters.core.repair.repair_source import RepairSource
+from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.core.text import NOTHING, Text, say
 
 _LOST = say("Its data is lost")

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from clusters.core.cluster_finding import Remedy
 from clusters.core.etcd.flag_releases import as_flag
-from clusters.core.external.restore_targets import INSTALLERS, OTHER, TALOS, Installer
+from clusters.core.repair.restore_targets import INSTALLERS, OTHER, TALOS, Installer
 from clusters.core.text import say
 
 _Options = Mapping[str, str]

@@ -10,21 +10,20 @@ from clusters.core.errors import ConflictError
 from clusters.core.etcd.releases import Version
 from clusters.core.external import (
     client_scripts,
-    manual_steps,
-    own_procedures,
     service_scripts,
     survivor_scripts,
 )
 from clusters.core.external.inspection_steps import inspection_steps
 from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
 from clusters.core.external.machine_scripts import Machine, start_added_script
-from clusters.core.external.manual_steps import ManualStep
-from clusters.core.external.repair.assumptions import AssumedCluster
-from clusters.core.external.repair.facts import Plan, StepKind
-from clusters.core.external.repair.fingerprints import FOLDER
 from clusters.core.external.repair_machines import Machines
-from clusters.core.external.repair_source import RepairSource
-from clusters.core.external.restore_targets import RestoreTarget
+from clusters.core.repair import manual_steps, own_procedures
+from clusters.core.repair.assumptions import AssumedCluster
+from clusters.core.repair.facts import Plan, StepKind
+from clusters.core.repair.fingerprints import FOLDER
+from clusters.core.repair.manual_steps import ManualStep
+from clusters.core.repair.repair_source import RepairSource
+from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.core.text import Text, say, sentences
 
 _LOST = say("Their data is lost")

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from clusters.core.backups.choice import Choice
-from clusters.core.external.manual_steps import ManualStep, Script
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.repair.manual_steps import ManualStep, Script
 from clusters.core.text import Text, say
 
 

@@ -9,15 +9,15 @@ from urllib.parse import urlsplit
 from clusters.core.errors import field_error
 from clusters.core.external import client_scripts, data_scripts
 from clusters.core.external.machine_scripts import Machine
-from clusters.core.external.manual_steps import (
+from clusters.core.external.members import ExternalMember, member_specs
+from clusters.core.external.snapshots import OPENSHIFT, is_behind_proxy
+from clusters.core.repair.manual_steps import (
     REPAIR_NOTES,
     Script,
     name_voters,
 )
-from clusters.core.external.members import ExternalMember, member_specs
-from clusters.core.external.repair_source import RepairSource
-from clusters.core.external.restore_targets import INSTALLERS, RestoreTarget
-from clusters.core.external.snapshots import OPENSHIFT, is_behind_proxy
+from clusters.core.repair.repair_source import RepairSource
+from clusters.core.repair.restore_targets import INSTALLERS, RestoreTarget
 from clusters.core.text import Text, say, sentences
 
 _URL = re.compile(r"https?://[\w.:\[\]%-]+/?", re.ASCII)

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from clusters.core.external import client_scripts, data_scripts
 from clusters.core.external.client_scripts import indent
 from clusters.core.external.machine_scripts import Machine, if_other_cluster
-from clusters.core.external.restore_scripts import subshell
+from clusters.core.repair.restore_scripts import subshell
 
 _IS_CONTAINED = 'has_role "$saved.data" older stale'
 _HAS_QUORUM = """$url has a quorum, so leave this member running. If it has been

@@ -7,8 +7,8 @@ from shlex import quote
 from clusters.core.external import data_scripts
 from clusters.core.external.client_scripts import indent
 from clusters.core.external.machine_scripts import Machine
-from clusters.core.external.repair.fingerprints import FOLDER, SUFFIX
-from clusters.core.external.restore_scripts import (
+from clusters.core.repair.fingerprints import FOLDER, SUFFIX
+from clusters.core.repair.restore_scripts import (
     REQUIRE_STOPPED,
     restore_lines,
     subshell,

@@ -16,10 +16,10 @@ from clusters.backups.data_copies import OpenCopy, compare_copies
 from clusters.backups.database_file import StageProgress
 from clusters.core.closing import Closing
 from clusters.core.etcd.ids import as_hex_or_empty
-from clusters.core.external.repair import refusals
-from clusters.core.external.repair.copies import Comparison, DataCopy
-from clusters.core.external.repair.facts import Facts, MachineFacts, State, StepKind
 from clusters.core.external.survey import EndpointAnswer
+from clusters.core.repair import refusals
+from clusters.core.repair.copies import Comparison, DataCopy
+from clusters.core.repair.facts import Facts, MachineFacts, State, StepKind
 from clusters.core.text import Text, say
 from clusters.engine.repair.endpoints import Endpoints, SeenCluster
 from clusters.engine.repair.machines import RemoteMachine, parse_minor

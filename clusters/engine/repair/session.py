@@ -8,7 +8,7 @@ from pathlib import Path
 from clusters.backups.data_copies import OpenCopy, open_path
 from clusters.backups.database_file import StageProgress
 from clusters.core.errors import PanelError, field_error
-from clusters.core.external.repair.request import RepairRequest
+from clusters.core.repair.request import RepairRequest
 from clusters.core.text import say
 from clusters.engine.repair.endpoints import Endpoints
 from clusters.engine.repair.machines import RemoteMachine

@@ -18,8 +18,8 @@ from clusters.core.diagnose.redaction import Redactor, hide_strings
 from clusters.core.diagnose.repairs import RepairOptions, with_repairs
 from clusters.core.diagnose.report import Report
 from clusters.core.errors import PanelError, SpecError, field_error
-from clusters.core.external.repair.request import require_few_files
-from clusters.core.external.restore_targets import RestoreTarget
+from clusters.core.repair.request import require_few_files
+from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.core.text import say
 from clusters.management.analysis_lines import measurement_lines
 from clusters.management.base import ExitCode

@@ -10,11 +10,11 @@ from django.utils.translation import gettext_noop
 
 from clusters.core.diagnose.redaction import Redactor, hide_strings
 from clusters.core.errors import BackendError, PanelError, field_error
-from clusters.core.external.repair import description, request
-from clusters.core.external.repair.facts import Choices, Facts, Plan, Step
-from clusters.core.external.repair.planner import plan_repair
-from clusters.core.external.repair.refusals import UndecidedError
-from clusters.core.external.restore_targets import RestoreTarget
+from clusters.core.repair import description, request
+from clusters.core.repair.facts import Choices, Facts, Plan, Step
+from clusters.core.repair.planner import plan_repair
+from clusters.core.repair.refusals import UndecidedError
+from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.core.text import Text, say
 from clusters.management.base import ExitCode
 from clusters.management.diagnose import plan as output

@@ -5,7 +5,7 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
-from clusters.core.external.repair.fingerprints import ComparedFiles, Option
+from clusters.core.repair.fingerprints import ComparedFiles, Option
 from clusters.core.text import say
 from clusters.management.diagnose.document import DocumentBuilder
 from clusters.management.diagnose.lines import Document, wrap

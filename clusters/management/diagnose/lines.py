@@ -7,8 +7,8 @@ from typing import Any
 from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
-from clusters.core.external.manual_steps import Script
-from clusters.core.external.restore_targets import INSTALLERS
+from clusters.core.repair.manual_steps import Script
+from clusters.core.repair.restore_targets import INSTALLERS
 from clusters.management.tables import format_table
 from clusters.queries.backups.restore_commands import RestoreStepView
 from clusters.queries.backups.step_text import command_lines, step_lines

@@ -5,8 +5,8 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
-from clusters.core.external.repair import description
-from clusters.core.external.repair.facts import Facts, MachineFacts, Plan
+from clusters.core.repair import description
+from clusters.core.repair.facts import Facts, MachineFacts, Plan
 from clusters.core.text import Text
 from clusters.management.diagnose.document import DocumentBuilder
 from clusters.management.diagnose.lines import Document, wrap

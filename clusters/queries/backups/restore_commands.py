@@ -12,13 +12,7 @@ from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.named_snapshot import find_last_before_loss
 from clusters.core.errors import ConflictError
 from clusters.core.external.incidents import is_voter_down, repair_command
-from clusters.core.external.manual_steps import ManualStep, Script
 from clusters.core.external.members import member_specs
-from clusters.core.external.restore_commands import (
-    ManualRestore,
-    RestoreSource,
-)
-from clusters.core.external.restore_targets import RestoreTarget
 from clusters.core.external.snapshots import (
     KUBERNETES,
     OPENSHIFT,
@@ -28,6 +22,12 @@ from clusters.core.external.snapshots import (
 )
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.repair.manual_steps import ManualStep, Script
+from clusters.core.repair.restore_commands import (
+    ManualRestore,
+    RestoreSource,
+)
+from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.core.text import Text, say
 from clusters.models import CheckupEvidence, Cluster, Snapshot
 from clusters.models.availability import is_here

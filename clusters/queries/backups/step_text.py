@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from django.utils.translation import gettext as _
 
-from clusters.core.external.manual_steps import Script
+from clusters.core.repair.manual_steps import Script
 from clusters.queries.backups.restore_commands import RestoreStepView
 
 _WIDTH = 78

@@ -19,23 +19,23 @@ from clusters.core.external.incidents import (
     is_voter_down,
 )
 from clusters.core.external.join_steps import KEEP_OFF_NOTE
-from clusters.core.external.manual_steps import (
-    LEARNERS_NOTE,
-    REPAIR_NOTES,
-    ManualStep,
-    digest,
-)
 from clusters.core.external.member_repair import MemberRejoin, MemberRepair
 from clusters.core.external.members import ExternalMember, member_specs, with_former
 from clusters.core.external.quorum_repair import QuorumRepair
 from clusters.core.external.repair_backups import KnownData
-from clusters.core.external.repair_source import RepairSource
-from clusters.core.external.restore_targets import RestoreTarget
 from clusters.core.external.snapshots import OPENSHIFT, recorded_members
 from clusters.core.health.divergence import COMPARE_FIRST
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.repair.manual_steps import (
+    LEARNERS_NOTE,
+    REPAIR_NOTES,
+    ManualStep,
+    digest,
+)
+from clusters.core.repair.repair_source import RepairSource
+from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Snapshot
 from clusters.models.history import load_history

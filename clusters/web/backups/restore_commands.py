@@ -11,7 +11,7 @@ from django.views.decorators.http import require_safe
 
 from clusters import queries
 from clusters.core.errors import SpecError
-from clusters.core.external.restore_targets import INSTALLERS, MAX_PATH_LENGTH
+from clusters.core.repair.restore_targets import INSTALLERS, MAX_PATH_LENGTH
 from clusters.queries.backups.restore_commands import (
     list_restore_members,
     restore_commands,

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from tests.bench.outcome import Outcome
 from tests.bench.panel import scratch
 from tests.clients.installed_etcd import InstalledEtcd
-from tests.clients.repair_runs import Operator
+from tests.engine.repair.repair_runs import Operator
 from tests.machines.private import start_machines
 
 SECONDS, LINES, _MAX_RUNS = 30, 40, 3

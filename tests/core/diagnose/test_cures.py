@@ -12,8 +12,8 @@ from clusters.core.advice.space_risks import judge_compaction
 from clusters.core.diagnose.cures import for_installer, list_cures_once
 from clusters.core.diagnose.report import Report
 from clusters.core.external.option_syntax import describe_options
-from clusters.core.external.restore_targets import INSTALLERS, OTHER
 from clusters.core.health.space_commands import SpaceCommands, space_commands
+from clusters.core.repair.restore_targets import INSTALLERS, OTHER
 from clusters.core.text import NOTHING
 
 pytestmark = pytest.mark.quick

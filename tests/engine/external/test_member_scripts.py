@@ -7,7 +7,7 @@ import pytest
 import requests
 
 from clusters.core.external.member_repair import MemberRepair
-from clusters.core.external.restore_targets import RestoreTarget
+from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.engine.repair.endpoints import Endpoints
 from tests.external_etcd import running_etcd
 from tests.external_repair import (

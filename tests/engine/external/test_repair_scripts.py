@@ -11,10 +11,10 @@ import pytest
 from clusters.core.external.data_scripts import WAL_STAMP
 from clusters.core.external.member_repair import MemberRepair
 from clusters.core.external.quorum_repair import QuorumRepair
-from clusters.core.external.restore_commands import ManualRestore
-from clusters.core.external.restore_targets import RestoreTarget
+from clusters.core.repair.restore_commands import ManualRestore
+from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.etcd.raft_files import summarize_segment
-from tests.core.external.test_restore_commands import SOURCE
+from tests.core.repair.test_restore_commands import SOURCE
 from tests.engine.external.backups import read_keys
 from tests.engine.external.test_restore_commands import NAMES
 from tests.external_etcd import running_etcd

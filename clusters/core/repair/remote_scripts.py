@@ -13,9 +13,9 @@ from clusters.core.external.machine_scripts import (
     READ_IDS,
     Machine,
 )
-from clusters.core.external.restore_scripts import REQUIRE_STOPPED, subshell
-from clusters.core.external.restore_targets import INSTALLERS, OTHER, STOPPED_POD
 from clusters.core.external.survivor_scripts import ONLY_MEMBER, restore_command
+from clusters.core.repair.restore_scripts import REQUIRE_STOPPED, subshell
+from clusters.core.repair.restore_targets import INSTALLERS, OTHER, STOPPED_POD
 
 CHANGED = "Its data or settings have changed since they were read."
 # sudo may have shortened the PATH. A script of an interrupted run may still be running.

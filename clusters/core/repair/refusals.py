@@ -4,8 +4,8 @@ import shlex
 from collections.abc import Iterable, Sequence
 
 from clusters.core.errors import ConflictError
-from clusters.core.external.repair.facts import Plan
 from clusters.core.quantities import format_bytes
+from clusters.core.repair.facts import Plan
 from clusters.core.text import NOTHING, Text, say
 
 CHANGED = "repair_facts_changed"

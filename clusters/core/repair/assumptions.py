@@ -8,16 +8,16 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.external.members import ExternalMember
-from clusters.core.external.repair.copies import DataCopy
-from clusters.core.external.repair.facts import (
+from clusters.core.repair.copies import DataCopy
+from clusters.core.repair.facts import (
     Choices,
     Facts,
     MachineFacts,
     Plan,
     State,
 )
-from clusters.core.external.repair.planner import plan_repair
-from clusters.core.external.repair.steps import CORRUPT
+from clusters.core.repair.planner import plan_repair
+from clusters.core.repair.steps import CORRUPT
 
 
 class AssumedCluster:

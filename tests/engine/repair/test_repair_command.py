@@ -4,9 +4,7 @@ import shlex
 
 import pytest
 
-from tests.clients.installed_etcd import InstalledEtcd
-from tests.clients.repair_runs import (
-    Operator,
+from tests.engine.repair.repair_runs import (
     heal,
     kill,
     partition,
@@ -15,22 +13,12 @@ from tests.clients.repair_runs import (
     write_behind_partition,
 )
 from tests.external_repair import assert_three_voters
-from tests.machines.private import start_machines
 
-pytestmark = pytest.mark.guarantee
+pytestmark = [pytest.mark.guarantee, pytest.mark.real]
 # Autobase has mutual TLS, and a password here.
 SETUPS = pytest.mark.parametrize(
     ("installer", "line"), [("debian", "3.6"), ("autobase", "3.5")]
 )
-
-
-@pytest.fixture
-def operator(installer, line, tmp_path):
-    with start_machines("systemd", 3) as machines:
-        etcd = InstalledEtcd(machines, installer, line, tmp_path)
-        if installer == "autobase":
-            etcd.enable_auth()
-        yield Operator(etcd, machines, tmp_path)
 
 
 def list_old_data(member):

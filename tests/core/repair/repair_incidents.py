@@ -12,21 +12,21 @@ from itertools import combinations, count
 
 from clusters.core.errors import ConflictError
 from clusters.core.external.members import ExternalMember
-from clusters.core.external.repair.copies import (
+from clusters.core.repair.copies import (
     Comparison,
     DataCopy,
     Difference,
     Relation,
 )
-from clusters.core.external.repair.facts import (
+from clusters.core.repair.facts import (
     Choices,
     Facts,
     MachineFacts,
     State,
     StepKind,
 )
-from clusters.core.external.repair.planner import Progress, plan_repair
-from clusters.core.external.repair.refusals import UndecidedError
+from clusters.core.repair.planner import Progress, plan_repair
+from clusters.core.repair.refusals import UndecidedError
 
 MAX_RUNS = 30
 

@@ -8,8 +8,8 @@ from contextlib import suppress
 from dataclasses import replace
 
 from clusters.core.errors import ConflictError
-from clusters.core.external.repair import refusals
-from clusters.core.external.repair.facts import (
+from clusters.core.repair import refusals
+from clusters.core.repair.facts import (
     Choices,
     Facts,
     MachineFacts,
@@ -19,7 +19,7 @@ from clusters.core.external.repair.facts import (
     Step,
     StepKind,
 )
-from clusters.core.external.repair.steps import StepPlanner, is_corrupt
+from clusters.core.repair.steps import StepPlanner, is_corrupt
 from clusters.core.text import say
 
 

@@ -7,7 +7,7 @@ data. They work inside the data directory, which may be a mount point.
 from collections.abc import Sequence
 from shlex import quote
 
-from clusters.core.external.restore_targets import Installer
+from clusters.core.repair.restore_targets import Installer
 
 _FAIL = "fail() { printf '%s\\n' \"$1\" >&2; exit 1; }"
 _STOP_SECONDS = 120

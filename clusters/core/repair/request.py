@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from clusters.core.errors import field_error
-from clusters.core.external.repair.facts import Choices, Facts
 from clusters.core.external.request import MAX_ENDPOINTS
 from clusters.core.external.settings import ConnectionSettings
+from clusters.core.repair.facts import Choices, Facts
 from clusters.core.text import say
 
 MAX_FILES = 10

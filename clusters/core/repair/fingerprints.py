@@ -10,7 +10,7 @@ from enum import StrEnum
 from itertools import combinations
 from typing import NamedTuple
 
-from clusters.core.external.repair.copies import Comparison, DataCopy, Difference
+from clusters.core.repair.copies import Comparison, DataCopy, Difference
 
 FOLDER, SUFFIX = "etcd-repair", ".data"
 

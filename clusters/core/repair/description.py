@@ -4,8 +4,8 @@ import shlex
 from collections.abc import Iterable, Iterator, Sequence
 
 from clusters.core.alerts.conditions import join_sentences
-from clusters.core.external import manual_steps
-from clusters.core.external.repair.facts import (
+from clusters.core.repair import manual_steps
+from clusters.core.repair.facts import (
     Facts,
     MachineFacts,
     Plan,
@@ -13,7 +13,7 @@ from clusters.core.external.repair.facts import (
     Step,
     StepKind,
 )
-from clusters.core.external.restore_targets import Installer
+from clusters.core.repair.restore_targets import Installer
 from clusters.core.text import NOTHING, Text, say
 
 

@@ -9,11 +9,14 @@ from clusters.core.backups.revisions import FIRST_ETCDUTL, FIRST_WITH_BUMP
 from clusters.core.errors import ConflictError
 from clusters.core.etcd import ids
 from clusters.core.etcd.releases import Version
-from clusters.core.external import own_procedures
-from clusters.core.external import restore_scripts as scripts
 from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
 from clusters.core.external.keep_off_step import keep_off_steps
-from clusters.core.external.manual_steps import (
+from clusters.core.external.members import ExternalMember
+from clusters.core.external.repair_machines import Machines
+from clusters.core.external.snapshots import OPENSHIFT
+from clusters.core.repair import own_procedures
+from clusters.core.repair import restore_scripts as scripts
+from clusters.core.repair.manual_steps import (
     FIRST_WITHOUT_V2,
     KUBERNETES_NOTES,
     LEARNERS_NOTE,
@@ -26,14 +29,11 @@ from clusters.core.external.manual_steps import (
     name_voters,
     rounded_bump,
 )
-from clusters.core.external.members import ExternalMember
-from clusters.core.external.repair_machines import Machines
-from clusters.core.external.repair_source import RepairSource
-from clusters.core.external.restore_targets import (
+from clusters.core.repair.repair_source import RepairSource
+from clusters.core.repair.restore_targets import (
     INSTALLERS,
     RestoreTarget,
 )
-from clusters.core.external.snapshots import OPENSHIFT
 from clusters.core.text import Text, say
 
 _FIRST_WITH_V3_DEFAULT = Version(3, 4, 0)

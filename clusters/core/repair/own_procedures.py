@@ -5,12 +5,12 @@ They have no scripts, because no test can run these programs.
 
 from collections.abc import Iterator
 
-from clusters.core.external.manual_steps import (
+from clusters.core.repair.manual_steps import (
     KUBERNETES_NOTES,
     OPENSHIFT_STEP,
     ManualStep,
 )
-from clusters.core.external.restore_targets import TALOS, Installer
+from clusters.core.repair.restore_targets import TALOS, Installer
 from clusters.core.text import Text, say, sentences
 
 _PORTS = {"k3s": 6443, "rke2": 9345}

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import NamedTuple
 
-from clusters.core.external.repair.copies import Comparison, DataCopy
+from clusters.core.repair.copies import Comparison, DataCopy
 from clusters.core.text import Text
 
 

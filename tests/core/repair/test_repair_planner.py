@@ -7,17 +7,17 @@ from dataclasses import replace
 import pytest
 
 from clusters.core.errors import ConflictError
-from clusters.core.external.repair.copies import (
+from clusters.core.repair.copies import (
     Comparison,
     DataCopy,
     Difference,
     Relation,
 )
-from clusters.core.external.repair.facts import Choices, StepKind
-from clusters.core.external.repair.planner import Progress, plan_repair
-from clusters.core.external.repair.refusals import CHANGED, UndecidedError
+from clusters.core.repair.facts import Choices, StepKind
+from clusters.core.repair.planner import Progress, plan_repair
+from clusters.core.repair.refusals import CHANGED, UndecidedError
 from clusters.core.text import say
-from tests.core.external.repair_incidents import Incident, World
+from tests.core.repair.repair_incidents import Incident, World
 
 pytestmark = pytest.mark.quick
 ALL = ("m1", "m2", "m3")

@@ -7,17 +7,17 @@ from dataclasses import replace
 import pytest
 
 from clusters.core.errors import SpecError
-from clusters.core.external import remote_scripts
 from clusters.core.external.client_scripts import defragment_script, quorum_script
 from clusters.core.external.conflict_steps import conflict_steps
 from clusters.core.external.member_repair import MemberRejoin, MemberRepair
 from clusters.core.external.quorum_repair import QuorumRepair
 from clusters.core.external.repair_machines import Machines
-from clusters.core.external.repair_source import RepairSource
-from clusters.core.external.restore_commands import ManualRestore
-from clusters.core.external.restore_targets import INSTALLERS, RestoreTarget
 from clusters.core.external.snapshots import OPENSHIFT
-from tests.core.external.test_restore_commands import SOURCE, member
+from clusters.core.repair import remote_scripts
+from clusters.core.repair.repair_source import RepairSource
+from clusters.core.repair.restore_commands import ManualRestore
+from clusters.core.repair.restore_targets import INSTALLERS, RestoreTarget
+from tests.core.repair.test_restore_commands import SOURCE, member
 
 pytestmark = pytest.mark.quick
 SEEN = RepairSource(

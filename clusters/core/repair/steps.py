@@ -5,8 +5,8 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from clusters.core.external.members import ExternalMember
-from clusters.core.external.repair import refusals
-from clusters.core.external.repair.facts import (
+from clusters.core.repair import refusals
+from clusters.core.repair.facts import (
     Choices,
     Facts,
     MachineFacts,

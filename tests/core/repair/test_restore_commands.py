@@ -9,9 +9,9 @@ import pytest
 
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.external.members import ExternalMember
-from clusters.core.external.restore_commands import ManualRestore, RestoreSource
-from clusters.core.external.restore_targets import INSTALLERS, RestoreTarget
 from clusters.core.external.snapshots import describe_source, recorded_members
+from clusters.core.repair.restore_commands import ManualRestore, RestoreSource
+from clusters.core.repair.restore_targets import INSTALLERS, RestoreTarget
 from tests.manifests import manifest
 
 pytestmark = pytest.mark.quick

@@ -1,0 +1,1 @@
+"""Tests of `etcdpanel repair` and the manual procedures, on real machines."""
