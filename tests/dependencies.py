@@ -257,6 +257,12 @@ def shell(name: str) -> Path:
     return require(_program(name), f"no {name}", _install_command("shells"))
 
 
+def shellcheck() -> Path:
+    """Return the ShellCheck binary; tests/shellcheck.py runs it."""
+    found = _program("shellcheck")
+    return require(found, "no ShellCheck", _install_command("shellcheck"))
+
+
 def machines_bed(engine_name: str = "old") -> Bed:
     """Return the test bed if it can start machines, which run the named engine."""
     bed = Bed(_testbed_dir(), engine("old"))
