@@ -7,13 +7,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from shlex import quote
 
-from clusters.core.external import data_scripts
-from clusters.core.external.machine_scripts import (
+from clusters.core.repair import wal_scripts
+from clusters.core.repair.machine_lines import (
     DATA_TESTS,
     READ_IDS,
     Machine,
 )
-from clusters.core.external.survivor_scripts import ONLY_MEMBER, restore_command
 from clusters.core.repair.restore_scripts import REQUIRE_STOPPED, subshell
 from clusters.core.repair.restore_targets import INSTALLERS, OTHER, STOPPED_POD
 
@@ -150,12 +149,12 @@ class MachineScripts:
 
     def archive(self) -> str:
         """Print the database and the WAL as a tar archive."""
-        return self._reading(*data_scripts.ARCHIVE, "archive")
+        return self._reading(*wal_scripts.ARCHIVE, "archive")
 
     def apply_wal(self, commit: str, size: int) -> str:
         """Print a snapshot with the writes of the WAL, and remove the copy again."""
         return self._reading(
-            *data_scripts.ARCHIVE,
+            *wal_scripts.ARCHIVE,
             f"commit={quote(commit)}; need={2 * size + (128 << 20)}",
             'for folder in /var/tmp "$home" /tmp ""; do',
             '  [ -n "$folder" ] || fail "Applying the WAL needs $need bytes in '
@@ -167,7 +166,7 @@ class MachineScripts:
             """trap 'rm -rf "$work"' EXIT; trap 'exit 1' HUP INT TERM PIPE""",
             "(",
             'archive | tar -xf - -C "$work"',
-            *data_scripts.APPLY_WAL,
+            *wal_scripts.APPLY_WAL,
             'cat "$applied"',
             ")",
         )
@@ -237,3 +236,18 @@ class MachineScripts:
 
 def _require_unchanged(stamp: str) -> list[str]:
     return [*REQUIRE_STOPPED, f'[ "$(stamp)" = {quote(stamp)} ] || fail "{CHANGED}"']
+
+
+ONLY_MEMBER = (
+    """name=restored; cluster="$name=$(echo "$peers" | sed "s/,/,$name=/g")\""""
+)
+
+
+def restore_command(bump: int) -> tuple[str, ...]:
+    """Return the program and flags for $name, $peers, $cluster, $token and $is_copy."""
+    return (
+        "etcdutl",
+        '--name="$name" --initial-advertise-peer-urls="$peers"',
+        '--initial-cluster="$cluster" --initial-cluster-token="$token"',
+        f'--bump-revision={bump} --mark-compacted --skip-hash-check="$is_copy"',
+    )

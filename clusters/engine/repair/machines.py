@@ -10,10 +10,10 @@ from clusters.backups.database_file import StageProgress
 from clusters.backups.private_copy import PrivateCopy
 from clusters.core.closing import Closing
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.external.machine_scripts import Machine
 from clusters.core.external.members import ExternalMember
 from clusters.core.repair import refusals
 from clusters.core.repair.facts import StepKind
+from clusters.core.repair.machine_lines import Machine
 from clusters.core.repair.remote_scripts import MachineScripts, detect_script
 from clusters.core.repair.restore_targets import INSTALLERS, RestoreTarget
 from clusters.core.text import NOTHING, Text, quote, say

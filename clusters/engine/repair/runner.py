@@ -12,11 +12,11 @@ from typing import TypeVar
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import BackendError, ConflictError, PanelError
 from clusters.core.etcd.ids import as_hex
-from clusters.core.external.machine_scripts import format_cluster
 from clusters.core.external.members import ExternalMember
 from clusters.core.repair import refusals
 from clusters.core.repair.description import describe_step, format_origin
 from clusters.core.repair.facts import Choices, Facts, Plan, Step, StepKind
+from clusters.core.repair.machine_lines import format_cluster
 from clusters.core.repair.manual_steps import rounded_bump
 from clusters.core.repair.planner import Progress
 from clusters.core.repair.restore_targets import OTHER
