@@ -79,6 +79,11 @@ def read_is_auth_enabled(path: Path) -> bool:
     return _is_auth_enabled(_read_file_bucket(path, b"auth"))
 
 
+def read_auth_state(database: Database) -> _Entries:
+    """Return entries that differ after any change of users or roles."""
+    return _read_bucket(database, database.buckets(), b"auth")
+
+
 def _is_auth_enabled(auth: _Entries) -> bool:
     return auth.get(b"authEnabled") == b"\x01"
 

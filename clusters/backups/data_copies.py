@@ -2,7 +2,7 @@
 
 import hashlib
 import os
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
@@ -65,6 +65,7 @@ class OpenCopy(Closing):
         self, file: BinaryIO, files: RaftFiles | None, sha256: str = ""
     ) -> None:
         self.file, self.has_wal, self.commit = file, files is not None, ""
+        self.is_unpacked = bool(sha256)
         self.data = DataCopy(fingerprint=sha256[:FINGERPRINT_LENGTH])
         self.compacted, self.lineage = 0, frozenset[int]()
         self.meta = read_newest_meta(file)
@@ -135,6 +136,20 @@ class OpenCopy(Closing):
         self.data, self._is_verified = replace(self.data, fingerprint=fingerprint), True
         if damage:
             self._mark_unreadable(damage)
+
+    def succeed(self, raw: "OpenCopy") -> "OpenCopy":
+        """Take the place of `raw`, whose WAL this has applied."""
+        raw.close()
+        # That etcd has removed the other members from its copy.
+        self.data = replace(
+            raw.data,
+            fingerprint=self.data.fingerprint,
+            revision=self.data.revision,
+            unread=0,
+            is_readable=self.data.is_readable,
+            damage=self.data.damage,
+        )
+        return self
 
     def close(self) -> None:
         self.file.close()
@@ -230,17 +245,23 @@ def compare_paths(paths: Sequence[str], progress: StageProgress) -> ComparedFile
             path: stack.enter_context(closing(open_path(Path(path), progress)))
             for path in dict.fromkeys(paths)
         }
-        comparison = compare_copies(list(copies.values()), progress)
-        return ComparedFiles(
-            {path: one.data for path, one in copies.items()},
-            comparison,
-            {path: one.commit for path, one in copies.items() if one.commit},
-            tuple(
-                path
-                for path, one in copies.items()
-                if one.data.is_readable and not (one.has_wal or one.is_snapshot)
-            ),
-        )
+        return compare_opened(copies, progress)
+
+
+def compare_opened(
+    copies: Mapping[str, OpenCopy], progress: StageProgress
+) -> ComparedFiles:
+    comparison = compare_copies(list(copies.values()), progress)
+    return ComparedFiles(
+        {path: one.data for path, one in copies.items()},
+        comparison,
+        {path: one.commit for path, one in copies.items() if one.commit},
+        tuple(
+            path
+            for path, one in copies.items()
+            if one.data.is_readable and not (one.has_wal or one.is_snapshot)
+        ),
+    )
 
 
 def _scan(

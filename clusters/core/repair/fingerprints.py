@@ -72,11 +72,6 @@ class ComparedFiles:
                 options[kept.fingerprint] = self._build_option(name)
         return sorted(options.values(), key=lambda option: len(option.given_up))
 
-    @property
-    def commit_command(self) -> str:
-        words = (f"{self.copies[n].fingerprint}:{c}" for n, c in self.commits.items())
-        return f"export COMMIT_WAL='{' '.join(words)}'" if self.commits else ""
-
     def _build_option(self, kept: str) -> Option:
         words, given_up = list[str](), list[str]()
         for path, data in self.copies.items():

@@ -20,7 +20,7 @@ APPLY_WAL = r"""head -c 4 "$(command -v etcd)" 2>/dev/null | grep -q ELF ||
   fail "Install the member's release of etcd on the PATH, to apply the WAL."
 segment=$(ls "$work"/member/wal/*.wal | tail -n 1)
 truncate -s "${commit%:*}" "$segment"; echo "${commit#*:}" | base64 -d >>"$segment"
-alone=; ! unshare -n true 2>/dev/null || alone="unshare -n"
+for alone in "unshare -n" "unshare -rn" ""; do ! $alone true 2>/dev/null || break; done
 (cd "$work" && exec $alone env -i PATH="$PATH" HTTP_PROXY=127.0.0.1:1 \
   HTTPS_PROXY=127.0.0.1:1 etcd --data-dir=. --force-new-cluster \
   --quota-backend-bytes=-1 --listen-peer-urls=unix://peer:0 \

@@ -185,17 +185,7 @@ class RemoteMachine(Closing):
                 raise
             raw.data = replace(raw.data, damage=error.text)
             return raw
-        raw.close()
-        # That etcd has removed the other members from its copy.
-        applied.data = replace(
-            raw.data,
-            fingerprint=applied.data.fingerprint,
-            revision=applied.data.revision,
-            unread=0,
-            is_readable=applied.data.is_readable,
-            damage=applied.data.damage,
-        )
-        return applied
+        return applied.succeed(raw)
 
     def _forget_copy(self) -> None:
         if self._copy:

@@ -36,7 +36,7 @@ from clusters.management.manual_steps import (
 
 
 class Command(StandaloneCommand):
-    """Only reads."""
+    """Changes no cluster, and none of the files that it is given."""
 
     help = gettext_noop("Find what is wrong with any etcd cluster. Needs no panel.")
     examples = (
@@ -46,6 +46,7 @@ class Command(StandaloneCommand):
         "--endpoints 192.0.2.1:2379 --analyze",
         "snapshot.db",
         "m1.db m2.db",
+        "--compare m1/ m2/ --apply-wal snapshots",
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -72,6 +73,14 @@ class Command(StandaloneCommand):
             action="store_true",
             help=_("print the comparison and its fingerprints, also for one file"),
         )
+        parser.add_argument(
+            "--apply-wal",
+            metavar="FOLDER",
+            help=_(
+                "compare data directories with all writes of their WAL, and save each "
+                "as a snapshot in this folder"
+            ),
+        )
         add_target_arguments(
             parser, _("member to rebuild or, without a quorum, to restore; repeatable")
         )
@@ -82,6 +91,7 @@ class Command(StandaloneCommand):
         builder = DocumentBuilder(redactor if args.redact else None)
         try:
             self.begin(args)
+            args.compare |= args.apply_wal is not None
             paths = _read_paths(args)
             if len(paths) > 1 or args.compare:
                 return self._compare(args, paths, builder)
@@ -115,9 +125,13 @@ class Command(StandaloneCommand):
         self, args: Namespace, paths: list[str], builder: DocumentBuilder
     ) -> ExitCode:
         from clusters.backups.data_copies import compare_paths
+        from clusters.engine.repair.applied_copies import compare_applied
 
         with StageDisplay(self.stderr) as display:
-            compared = compare_paths(paths, display.show)
+            if args.apply_wal is None:
+                compared = compare_paths(paths, display.show)
+            else:
+                compared = compare_applied(paths, Path(args.apply_wal), display.show)
         document = build_comparison(compared, builder)
         if args.json:
             self.print_json(document)

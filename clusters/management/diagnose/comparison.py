@@ -1,6 +1,7 @@
 """The document and the text of a comparison of files."""
 
-from collections.abc import Iterator
+import shlex
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from django.utils.translation import gettext as _
@@ -69,9 +70,13 @@ def build_comparison(
             for newer, older, found in compared.list_pairs()
         ],
         "notes": [builder.text(note) for note in notes if note],
-        "apply_wal": "" if is_redacted else compared.commit_command,
+        "apply_wal": _format_apply_wal(names.values()) if compared.commits else "",
         "options": list(map(describe, compared.list_options())),
     }
+
+
+def _format_apply_wal(paths: Iterable[str]) -> str:
+    return f"etcdpanel diagnose --apply-wal etcd-snapshots -- {shlex.join(paths)}"
 
 
 def comparison_lines(document: Document) -> Iterator[str]:
@@ -86,10 +91,7 @@ def comparison_lines(document: Document) -> Iterator[str]:
         yield from ("", *wrap(text))
     yield from ("", _("Not compared: users, roles and the leases themselves."))
     if document["apply_wal"]:
-        text = _(
-            "Choose nothing yet. Run the repair step that applies the WAL, with this "
-            "line, and compare again. etcdpanel repair does that by itself."
-        )
+        text = _("Choose nothing yet. Compare again with the writes of each WAL:")
         yield from ("", *wrap(text), f"  {document['apply_wal']}")
     options = document["options"]
     for option in options:

@@ -1,0 +1,108 @@
+"""`diagnose --apply-wal` saves every acknowledged write of copied data directories."""
+
+import json
+import shlex
+import shutil
+import socket
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests import dependencies
+from tests.diagnose import run_diagnose
+from tests.external_etcd import running_etcd
+from tests.up.panels import until
+
+pytestmark = [pytest.mark.guarantee, pytest.mark.real]
+
+
+def has_version(member):
+    return "set initial cluster version" in read_log(member).replace(" the ", " ")
+
+
+def read_log(member):
+    return (member.folder / "etcd.log").read_text()
+
+
+def crash(folder, line):
+    """Return the members and their copies. Only their WALs have the last writes."""
+    flags = ["--backend-batch-interval=1h"]
+    with running_etcd(folder / "etcd", 3, line, flags=flags) as etcd:
+        until(lambda: all(map(has_version, etcd.members)))
+        etcd.etcdctl("defrag")  # it commits the cluster's version to the database
+        for number in range(5):
+            etcd.etcdctl("put", f"/wal/{number}", "x")
+        etcd.wait_healthy()
+    copies = [folder / f"it's m{number}" for number in (1, 2, 3)]
+    for member, copy in zip(etcd.members, copies, strict=True):
+        (member.folder / "data").rename(copy)
+    return etcd.members, copies
+
+
+def compare(*arguments, code=0, dirs=""):
+    done = run_diagnose("--json", *map(str, arguments), ETCDPANEL_ETCD_DIRS=str(dirs))
+    assert done.returncode == code, done.stdout + done.stderr
+    return json.loads(done.stdout)
+
+
+def list_files(*folders):
+    found = (path for folder in folders for path in folder.rglob("*"))
+    return {path: (path.stat().st_size, path.stat().st_mtime_ns) for path in found}
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.6", "3.7"])
+def test_each_copy_becomes_a_snapshot_with_the_writes_of_its_wal(tmp_path, line):
+    members, (m1, m2, m3) = crash(tmp_path, line)
+    packed = shutil.make_archive(str(m3), "tar", m3)
+    before, out, dirs = (
+        list_files(m1, m2),
+        tmp_path / "out",
+        dependencies.etcd_dir(line),
+    )
+    advice = shlex.split(compare(m1, m2, packed, code=5)["apply_wal"])
+    advice[advice.index("etcd-snapshots")] = out
+
+    peer = ("127.0.0.1", int(members[1].peer_url.rpartition(":")[2]))
+    with socket.create_server(peer) as listener:
+        found = compare(*advice[2:], dirs=dirs)
+        listener.settimeout(0)
+        with pytest.raises(BlockingIOError):
+            listener.accept()
+
+    saved = [out / f"{copy.name}.db" for copy in (m1, m2, m3)]
+    assert [(Path(f["path"]), f["keys"], f["is_complete"]) for f in found["files"]] == [
+        (file, 5, True) for file in saved
+    ]
+    assert not found["apply_wal"]
+    assert list_files(m1, m2) == before
+    assert {file.stat().st_mode & 0o777 for file in out.iterdir()} == {0o600}
+    etcdutl = dependencies.etcd_dir(max(line, "3.5")) / "etcdutl"
+    restore = [etcdutl, "snapshot", "restore", saved[0], "--data-dir", tmp_path / "new"]
+    subprocess.run(restore, check=True, capture_output=True)
+
+    written = list_files(out)
+    compare(m1, "--apply-wal", out, dirs=dirs)
+    assert list_files(out) == written
+    # The restored directory has no unread entry, so it needs no etcd.
+    compare(tmp_path / "new", "--apply-wal", out)
+    assert compare(out / "new.db", saved[0])["pairs"][0]["relation"] == "equal"
+
+
+def test_it_refuses_what_it_cannot_save_and_reports_what_it_cannot_read(tmp_path):
+    _, (m1, m2, m3) = crash(tmp_path, "3.6")
+    out, dirs = tmp_path / "out", dependencies.etcd_dir("3.6")
+    newer = dependencies.etcd_dir("3.7")
+    assert "needs etcd 3.6" in str(compare(m1, "--apply-wal", out, code=1, dirs=newer))
+    compare(m1, "--apply-wal", m1 / "out", code=2, dirs=dirs)
+    compare(m1 / "member", m2 / "member", "--apply-wal", out, code=2, dirs=dirs)
+    assert not out.exists()
+
+    out.mkdir()
+    stale = Path(shutil.copy(m1 / "member/snap/db", out / f"{m1.name}.db"))
+    assert "has other data" in str(compare(m1, "--apply-wal", out, code=1, dirs=dirs))
+    assert stale.read_bytes() == (m1 / "member/snap/db").read_bytes()
+
+    shutil.rmtree(m3 / "member/wal")
+    found = compare(m2, m3, "--apply-wal", out, code=5, dirs=dirs)
+    assert [one["is_complete"] for one in found["files"]] == [True, False]
