@@ -79,6 +79,7 @@ def summarize_log(name: str, segment: IO[bytes]) -> LogSummary:
         last_write=entries.writes[-1],
         removed=frozenset(member for request, member in removals if request),
         forced_out=entries.find_forced_out(),
+        has_earlier_segments=int(match[1], 16) > 1,
     )
 
 

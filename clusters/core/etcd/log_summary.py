@@ -16,6 +16,7 @@ class LogSummary:
     No entry after the index `last_write` changes keys, leases or users. `removed` has
     the IDs of the members that a request removed. `forced_out` has those that
     `--force-new-cluster` removed, with the index of the first entry that it appended.
+    With `has_earlier_segments`, such removals may be in a segment that was not read.
     """
 
     member_id: int
@@ -23,6 +24,7 @@ class LogSummary:
     last_write: int
     removed: frozenset[int] = frozenset()
     forced_out: Mapping[int, int] = field(default_factory=dict)
+    has_earlier_segments: bool = False
 
 
 def has_own_writes(
@@ -38,6 +40,8 @@ def has_own_writes(
         fork = unlisted.forced_out.get(other.member_id)
         if fork := fork or other.forced_out.get(unlisted.member_id):
             return unlisted.last_write >= fork
-        if unlisted.member_id in other.removed | unlisted.removed:
+        if unlisted.member_id in unlisted.removed:
+            return False
+        if unlisted.member_id in other.removed and not unlisted.has_earlier_segments:
             return False
     return True if 0 < committed < unlisted.last_write else None
