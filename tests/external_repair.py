@@ -2,26 +2,22 @@
 
 import json
 import os
-import shlex
+import re
 import shutil
 import subprocess
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from clusters.core.etcd.access import Endpoint, MemberAccess
-from clusters.core.external.data_scripts import as_file_name
 from clusters.core.external.survey import build_survey
 from clusters.core.repair.repair_source import RepairSource
-from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.etcd.external.survey import probe_endpoints
 from tests import dependencies
 from tests.diagnose import DEFINE_ETCDPANEL, connection_flags, read_report
 from tests.external_etcd import EtcdProcess, ExternalEtcd
-
-# A step that stops etcd says this, when it leaves the stop to the operator.
-MAY_STOP = "etcd still uses"
+from tests.up.panels import until
 
 
 def survey(etcd: ExternalEtcd) -> RepairSource:
@@ -71,212 +67,178 @@ def start(etcd: ExternalEtcd, *members: EtcdProcess) -> ExternalEtcd:
     return started
 
 
-def name_lost(*members: EtcdProcess) -> str:
-    """Return the value of LOST."""
-    return " ".join(as_file_name(member.name) for member in members)
-
-
-def write_keys(etcd: ExternalEtcd, prefix: str, count: int) -> set[str]:
-    """Return the keys whose writes were acknowledged."""
-    keys = [f"{prefix}{number}" for number in range(count)]
-    for key in keys:
-        etcd.etcdctl("put", key, "acknowledged")
-    return set(keys)
-
-
-def assert_everywhere(etcd: ExternalEtcd, keys: set[str]) -> None:
-    for member in etcd.members:
-        read = replace(etcd, members=[member]).etcdctl("get", "--prefix", "")
-        assert {key for key in keys if f"{key}\nacknowledged\n" not in read} == set()
-
-
 class Operator:
-    """Follows the steps for the installer `other`, and stops and starts etcd.
+    """Follows the printed procedures, on members that are processes.
 
     Each member's folder is its machine's working directory, and `desk` is that of the
-    operator's own machine. `exported` has the variables that all machines get.
+    operator's own machine. A subclass replaces the methods that reach a machine.
     """
 
     def __init__(self, etcd: ExternalEtcd, folder: Path) -> None:
-        self.etcd, self.desk = etcd, folder / "desk"
+        self.etcd, self.folder, self.desk = etcd, folder, folder
         self.steps: dict[str, list[dict[str, str]]] = {}
-        self.exported: dict[str, str] = {}
-        self.kept = Path()
-        self.data_dir = f"{folder}/data of {{name}}"
-        self.target = RestoreTarget.parse("", self.data_dir)
-        self._path = f"{folder}{os.pathsep}{os.defpath}"
-        (self.desk / "etcd-repair").mkdir(parents=True)
+        self.kept, self._exports, self._count = Path(), {}, 0
+        (folder / "bin").mkdir(exist_ok=True)
         for program in programs(etcd.line):
-            (folder / program.name).symlink_to(program)
-        for member in etcd.members:
-            (folder / f"data of {member.name}").symlink_to(member.folder / "data")
+            (folder / "bin" / program.name).unlink(missing_ok=True)
+            (folder / "bin" / program.name).symlink_to(program)
 
-    def follow(self, procedure: Any) -> None:
-        self.steps = {s.name: list(map(asdict, s.scripts)) for s in procedure.steps()}
-
-    def follow_printed(self, steps: Iterable[Mapping[str, Any]]) -> None:
+    def follow(self, steps: Iterable[Mapping[str, Any]]) -> None:
+        """Begin other steps, in a new directory."""
         self.steps = {step["name"]: step["scripts"] for step in steps}
+        self._count += 1
+        self.desk, self._exports = self.folder / f"desk-{self._count}", {}
+        self.desk.mkdir(exist_ok=True)
 
     def diagnose(self, *flags: str) -> dict[str, Any]:
         """Get the steps, if there are any, and return the report."""
-        data_dir = f"--data-dir={self.data_dir}"
-        report = read_report(*connection_flags(self.etcd), data_dir, *flags)
-        self.follow_printed(report["repairs"][0]["steps"] if report["repairs"] else ())
+        report = read_report(*connection_flags(self.etcd), *flags)
+        self.follow(report["repairs"][0]["steps"] if report["repairs"] else ())
         return report
 
-    def follow_refusal(self, refusal: str) -> None:
-        """Get the steps with the command that ends the refusal."""
-        printed = self._run_at_desk(refusal.splitlines()[-1])
-        self.follow_printed(printed["repairs"][0]["steps"])
+    def get_steps_from(self, step: str, flags: str = "") -> None:
+        printed = self.sh(None, f"{self.steps[step][0]['text']} {flags} --json")
+        self.follow(json.loads(printed.stdout)["repairs"][0]["steps"])
 
-    def members(self, step: str) -> list[EtcdProcess]:
-        return [self._find(script["member"]) for script in self.steps[step]]
+    def members(self, step: str) -> list[Any]:
+        return [self._find(s["member"]) for s in self.steps[step] if s["member"]]
 
-    def run(
-        self,
-        step: str,
-        error: str = "",
-        on: Iterable[EtcdProcess] | None = None,
-        **variables: str,
-    ) -> str:
-        """Run its scripts, which all succeed or all fail; return what they print."""
-        output = ""
-        for member in self.members(step) if on is None else on:
-            done = self._run_on(member, step, variables)
-            assert bool(done.returncode) == bool(error), done.stdout + done.stderr
-            assert error in done.stderr, done.stderr
-            output += done.stdout + done.stderr * bool(error)
-        return output
-
-    def compare(self, keep: EtcdProcess | str | None = None) -> dict[str, Any]:
-        """Compare the saved files, apply WALs if asked, and export a choice.
-
-        Without a member or file to `keep`, the first choice must lose nothing.
-        """
-        found = self._compare_files()
-        if found["apply_wal"]:
-            self.run("apply-wal", **_read_export(found["apply_wal"]))
-            found = self._compare_files()
-            assert not found["apply_wal"]
-        options = found["options"]
-        if keep is None:
-            assert not options[0]["gives_up"], found
-        else:
-            word = keep if isinstance(keep, str) else self.file(keep).stem
-            options = [one for one in options if f"{word}:keep:" in one["command"]]
-        self.exported |= _read_export(options[0]["command"])
-        self.kept = self.desk / options[0]["keep"]
-        return dict(found | options[0])
-
-    def save_and_compare(self, keep: EtcdProcess | str | None = None) -> dict[str, Any]:
-        self.run("save")
-        return self.compare(keep)
-
-    def file(self, member: EtcdProcess) -> Path:
-        """Return the file to which these steps save the member."""
-        name = as_file_name(self._find_script(member, "save")["member"])
-        return member.folder / f"etcd-repair/{name}.data"
-
-    def stop(self, step: str = "stop", on: Iterable[EtcdProcess] | None = None) -> None:
-        """Stop each member, but only once its script has said so."""
-        for member in self.members(step) if on is None else on:
-            if member.process and member.process.poll() is None:
-                self.run(step, MAY_STOP, [member])
-                member.process.terminate()
-                member.process.wait()
-            self.run(step, on=[member])
-
-    def restore(self, **variables: str) -> ExternalEtcd:
-        """Copy the kept file to the chosen members, restore it and start them."""
-        members = self.members("restore")
-        for member in members:
-            _copy_newer(self.kept, member.folder / "etcd-repair")
-        self.run("restore", **variables)
-        for member in members:
-            member.start()
-        self.run("verify")
-        return replace(self.etcd, members=members)
-
-    def add(self, step: str) -> None:
-        """Add, start and promote a member. Repeating its steps changes nothing."""
-        (member,) = self.members(step)
-        printed = self.run(step)
-        assert self.run(step) == printed
-        member.flags += [line for line in printed.splitlines() if line[:2] == "--"]
-        member.start()
-        assert "does not answer" not in self.run(step.replace("add", "promote"))
-        assert "--initial-cluster" not in self.run(step)
-
-    def join(self) -> None:
-        """Run the steps that follow the removal or the restore."""
-        for step in self.steps:
-            if step.startswith("add-"):
-                self.add(step)
-            elif step in {"disarm", "defragment-new"}:
-                self.run(step)
-        assert_three_voters(self.etcd)
-
-    def replace_data(self, **variables: str) -> None:
-        """Stop the members that the steps name, and give them the kept data."""
-        if "stop" in self.steps:
-            self.stop()
-        if "restore" in self.steps:
-            self.restore(**variables)
-            self.run("alarms")
-        elif "remove" in self.steps:
-            self.run("remove")
-        self.join()
-
-    def _find(self, name: str) -> EtcdProcess:
-        return next(one for one in self.etcd.members if name in {one.name, one.url})
-
-    def _find_script(self, member: EtcdProcess, step: str) -> dict[str, str]:
-        return next(s for s in self.steps[step] if self._find(s["member"]) is member)
-
-    def _run_on(
-        self, member: EtcdProcess, step: str, variables: Mapping[str, str]
-    ) -> subprocess.CompletedProcess[str]:
-        script = self._find_script(member, step)
-        asked = {"MEMBER_NAME": member.name, "PEER_URLS": member.peer_url}
-        asked = asked if script["member"] == member.url else {}
-        return self._sh(script["text"], member.folder, {**asked, **variables})
-
-    def _run_at_desk(self, command: str) -> Any:
-        done = self._sh(f"{DEFINE_ETCDPANEL}{command} --json", self.desk, {})
-        assert done.returncode == 0, done.stdout + done.stderr
-        return json.loads(done.stdout)
-
-    def _compare_files(self) -> Any:
-        for member in self.etcd.members:
-            for file in member.folder.glob("etcd-repair/*.data"):
-                _copy_newer(file, self.desk / "etcd-repair")
-        return self._run_at_desk(self.steps["compare"][0]["text"])
-
-    def _sh(
-        self, text: str, folder: Path, variables: Mapping[str, str]
-    ) -> subprocess.CompletedProcess[str]:
-        own = {"PATH": self._path, **login_variables(self.etcd), **self.exported}
+    def sh(self, member: Any, text: str) -> subprocess.CompletedProcess[str]:
+        """Run it on the member's machine, or without one at the desk."""
+        path = f"{self.folder / 'bin'}{os.pathsep}{os.defpath}"
         return subprocess.run(
             ["sh"],
-            input=text,
-            cwd=folder,
-            env={**own, **variables},
+            input=DEFINE_ETCDPANEL + text,
+            cwd=member.folder if member else self.desk,
+            env={"PATH": path, **login_variables(self.etcd)},
             capture_output=True,
             text=True,
             check=False,
         )
 
+    def attempt(self, step: str, member: Any = None, flags: str = "") -> Any:
+        """Run the step's script for this member, or else the one for the desk."""
+        (text,) = (
+            one["text"]
+            for one in self.steps[step]
+            if (self._find(one["member"]) if one["member"] else None) is member
+        )
+        exports = self._exports.get(member and member.name, "")
+        asked = (
+            self._answer(step) if "MEMBER_NAME" in text or "PEER_URLS" in text else ""
+        )
+        return self.sh(member, f"{exports}\n{asked}\n{text}{flags}")
 
-def _read_export(line: str) -> dict[str, str]:
-    _, assignment = shlex.split(line)
-    name, _, value = assignment.partition("=")
-    return {name: value}
+    def run(self, step: str, member: Any = None, flags: str = "") -> str:
+        done = self.attempt(step, member, flags)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return str(done.stdout)
 
+    def repeat(self, step: str) -> str:
+        done = until(lambda: self.attempt(step), 90, holds=lambda d: not d.returncode)
+        return str(done.stdout)
 
-def _copy_newer(file: Path, folder: Path) -> None:
-    """Link it, because an archive has a WAL of 64 MB."""
-    folder.mkdir(exist_ok=True)
-    copy = folder / file.name
-    if not copy.exists() or copy.stat().st_mtime_ns < file.stat().st_mtime_ns:
-        copy.unlink(missing_ok=True)
-        copy.hardlink_to(file)
+    def set_up(self, *members: Any) -> None:
+        """Export what the step says, with the data directory that was found."""
+        for script in self.steps["setup"]:
+            if not script["member"] and None not in self._exports:
+                self.run("setup")
+                self._exports[None] = script["text"].partition("mkdir")[0]
+        for member in members:
+            self._exports[member.name] = f"export DATA='{self.find_data(member)}'"
+
+    def save(self, *members: Any) -> None:
+        """Stop these members if the steps say so, and save them and the cluster."""
+        self.set_up(*members)
+        for member in members if "stop" in self.steps else ():
+            self.stop(member)
+        if not self.steps["save"][0]["member"]:
+            self.run("save")
+        for member in filter(self.has_data, members):
+            self.run("save", member)
+            script = next(s for s in self.steps["save"] if self._is_for(s, member))
+            self.fetch(member, re.findall(r"\S+\.tar\.gz", script["text"])[0])
+
+    def compare(self, keep: str = "") -> dict[str, Any]:
+        """Return the choice that keeps this file, or else one that gives up nothing."""
+        found = json.loads(self.run("compare", flags=" --json"))
+        assert not found["apply_wal"]
+        options = [o for o in found["options"] if keep in Path(o["keep"]).name]
+        assert keep or not options[0]["gives_up"], found
+        self.kept = self.desk / options[0]["keep"]
+        return dict(options[0])
+
+    def restore(self) -> None:
+        (member,) = self.members("restore")
+        self.set_up(member)
+        self.send(member, self.kept, "keep.db")
+        self.run("restore", member)
+        self.start(member, "start-restored")
+        self.repeat("disarm")
+
+    def add(self, number: int) -> Any:
+        """Add and start a member, but do not promote it."""
+        (member,) = self.members(f"add-{number}")
+        self.set_up(member)
+        printed = self.repeat(f"add-{number}")
+        if self.has_data(member):
+            self.run(f"add-{number}", member)
+        cluster = re.findall(r'^ETCD_INITIAL_CLUSTER="(.*)"', printed, re.MULTILINE)[0]
+        self.configure(member, cluster)
+        self.start(member, f"start-{number}")
+        return member
+
+    def join(self) -> None:
+        for number in range(1, 1 + sum(s.startswith("add-") for s in self.steps)):
+            self.add(number)
+            self.repeat(f"promote-{number}")
+        assert_three_voters(self.etcd)
+
+    def replace_data(self) -> None:
+        """Run the steps that follow the decision."""
+        self.set_up()
+        if "restore" in self.steps:
+            self.restore()
+        elif "remove" in self.steps:
+            self.repeat("remove")
+        self.join()
+        for step in ("defragment", "disarm", "check"):
+            if step in self.steps:
+                self.run(step)
+
+    def find_data(self, member: Any) -> str:
+        return f"{member.folder}/data"
+
+    def has_data(self, member: Any) -> bool:
+        return self.sh(member, f"ls '{self.find_data(member)}/member'").returncode == 0
+
+    def stop(self, member: Any) -> None:
+        member.kill()
+
+    def configure(self, member: Any, cluster: str) -> None:
+        member.flags.append(f"--initial-cluster={cluster}")
+        member.flags.append("--initial-cluster-state=existing")
+
+    def start(self, member: Any, step: str) -> None:
+        assert not self.steps[step]
+        member.start()
+
+    def fetch(self, member: Any, file: str) -> None:
+        shutil.move(member.folder / file, self.desk / "copies")
+
+    def send(self, member: Any, file: Path, name: str) -> None:
+        shutil.copy(file, member.folder / name)
+
+    def _answer(self, step: str) -> str:
+        (member,) = self.members(step.replace("promote-", "add-"))
+        return f"export MEMBER_NAME={member.name} PEER_URLS={member.peer_url}"
+
+    def _is_for(self, script: Mapping[str, str], member: Any) -> bool:
+        return bool(script["member"]) and self._find(script["member"]) is member
+
+    def _find(self, name: str) -> Any:
+        """A member that never started goes by its ID, and only one is missing."""
+        found = (one for one in self.etcd.members if name in {one.name, one.url})
+        return next(found, None) or next(
+            one for one in self.etcd.members if one.peer_url in str(self.steps["add-1"])
+        )

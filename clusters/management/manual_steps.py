@@ -6,8 +6,7 @@ from pathlib import Path
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
-from clusters.core.repair.fingerprints import as_word
-from clusters.core.repair.manual_steps import Script
+from clusters.core.repair.manual_steps import Script, as_word
 from clusters.management.files import write_files
 from clusters.queries.backups.restore_commands import RestoreStepView
 

@@ -35,15 +35,15 @@ def test_download_has_the_command_and_the_data_directory_that_was_just_typed(tab
     page.locator("#choices > summary").click()
     page.get_by_label("Data directory", exact=True).fill("/srv/typed")
     text = download(page)
-    assert "data=/srv/typed\n" in text
+    assert "DATA=/srv/typed\n" in text
     assert page.locator("#repair-command").text_content() in text
 
 
 @pytest.mark.parametrize(
     ("count", "who", "section"),
     [
-        (1, "cp3 is down.", "Its data is lost"),
-        (2, "cp2, cp3 are down.", "Their data is lost"),
+        (1, "cp3 is down.", "Replace the member"),
+        (2, "cp2, cp3 are down.", "Restore the data"),
     ],
 )
 def test_page_begins_with_the_cure_and_folds_the_rest(tab, count, who, section):
@@ -51,25 +51,23 @@ def test_page_begins_with_the_cure_and_folds_the_rest(tab, count, who, section):
     page = tab.open(PATH)
     expect(page.locator("#incident-summary")).to_contain_text(f"{who} The likeliest")
     expect(page.locator("#repair-command")).to_be_in_viewport()
-    expect(page.locator("pre:visible")).to_have_count(1)
-    expect(page.get_by_text("Save these steps now.")).to_be_hidden()
+    expect(page.locator("#compare-1")).to_be_visible()
     expect(page.locator("#id_installer")).to_be_hidden()
     if count == 2:
         expect(page.get_by_text("The panel has no backup")).to_be_visible()
 
     titles = page.locator(".manual-step h3").all_text_contents()
     assert titles == re.findall(r"^\d+\. .*", download(page), re.MULTILINE)
-    expect(page.locator("#step-stop")).to_be_hidden()
+    expect(page.locator("#step-add-1")).to_be_hidden()
     page.locator("summary", has_text=section).click()
-    page.locator("#step-stop summary").first.click()
-    expect(page.locator("#stop-1")).to_be_visible()
+    expect(page.locator("#add-1-1")).to_be_visible()
 
 
-def test_a_folded_script_can_be_copied(tab_with):
+def test_a_script_can_be_copied(tab_with):
     lose(1)
     page = tab_with(permissions=["clipboard-read", "clipboard-write"]).open(PATH)
     step = page.locator("#step-compare")
-    expect(step.locator("summary")).to_have_text("On a machine with etcdpanel:")
+    expect(step.locator(".label")).to_have_text("On a machine with etcdpanel:")
     step.get_by_role("button", name="Copy").click()
     expect(step.get_by_role("button")).to_have_text("Copied")
     copied = page.evaluate("navigator.clipboard.readText()")
@@ -103,7 +101,6 @@ def test_the_state_is_live_but_the_steps_change_only_on_request(tab):
 def test_the_data_to_keep_is_chosen_from_the_step_or_refused_in_the_form(tab):
     lose(1)
     page = tab.open(PATH)
-    page.locator("summary", has_text="It has the only copy").click()
     page.get_by_role("link", name="Get those steps").click()
     expect(page.locator("h1")).to_have_text("Keep the data of cp3")
     expect(page.locator("#repair-command")).to_contain_text("--keep=cp3")

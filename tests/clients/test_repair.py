@@ -1,21 +1,12 @@
-"""Machines are destroyed, and only `repair` or the scripts of diagnose are run."""
+"""Machines are destroyed, and only `repair` or the procedures of diagnose are run."""
 
 import pytest
 
-from clusters.core.external.data_scripts import as_file_name
 from tests.clients.installed_etcd import HOST_PATH, InstalledEtcd
 from tests.clients.kubernetes import api_server
 from tests.clients.patroni import assert_setting_reaches_all, patroni
 from tests.clients.repair_by_hand import ByHand
-from tests.engine.repair.repair_runs import (
-    Operator,
-    heal,
-    kill,
-    partition,
-    start,
-    wipe,
-    write_behind_partition,
-)
+from tests.engine.repair.repair_runs import Operator
 from tests.external_repair import assert_three_voters
 from tests.machines.private import start_machines
 from tests.up.panels import until
@@ -48,35 +39,15 @@ def by_command(operator, lost):
 
 
 def by_hand(operator, lost):
-    """Repeat the scripts that change the cluster."""
     hand = ByHand(operator.etcd, operator.folder)
-    survivor, *_ = (member for member in operator.etcd.members if member not in lost)
     if len(lost) == 1:
         hand.print_steps("remove")
-        script = hand.find_script("restart", lost[0])
-        said = survivor.machine.run("bash 2>&1", stdin=script, check=False)
-        assert f"Run this on {lost[0].name}" in said
-        (remover,) = (s["member"] for s in hand.steps["remove"])
-        hand.run("remove", *[m for m in operator.etcd.members if m.name == remover] * 2)
     else:
         hand.print_steps("restore")
-        hand.run("look", survivor)
-        hand.save_and_keep_all(survivor)
-        hand.run("stop", survivor)
-        hand.assert_refused("restore", survivor, "Not compared")
-        hand.exports["lost"] = export_lost(hand, lost)
-        for step in ("restore", "restore", "verify", "alarms"):
-            hand.run(step, survivor)
+        hand.save(*(one for one in operator.etcd.members if one not in lost))
+        hand.compare()
     operator.reinstall(*lost)
-    hand.run("join", *(member for member in lost for _ in range(2)))
-    assert_three_voters(operator.etcd)
-
-
-def export_lost(hand, lost):
-    """Without a quorum, a cluster with a password does not list its members."""
-    names = {script["member"] for script in hand.steps["join"]}
-    words = (m.name if m.name in names else as_file_name(m.url) for m in lost)
-    return f"export LOST={','.join(words)}"
+    hand.replace_data()
 
 
 @pytest.mark.parametrize(
@@ -150,78 +121,3 @@ def test_kubernetes_keeps_every_object(operator, etcd, tmp_path, repair):
         assert until(kubernetes.listed)[name] > 10**9
     if etcd.installer == "kubeadm":
         assert etcd.members[0].machine.succeeds(f"ls {HOST_PATH}/before-*/snap/db")
-
-
-SETUPS = pytest.mark.parametrize(
-    ("installer", "line"), [("debian", "3.6"), ("autobase", "3.5")]
-)
-
-
-@SETUPS
-def test_members_that_return_are_kept_off_or_compared(operator, etcd):
-    m1, m2, m3 = etcd.members
-    if etcd.files:
-        etcd.enable_auth()
-    operator.write("/before/", 3)
-    partition(m1, m2, m3)
-    write_behind_partition(operator, m2, "/behind/", 4)
-    hand = ByHand(etcd, operator.folder)
-    hand.print_steps("restore")
-    hand.save_and_keep_all(m1)
-    hand.run("stop", m1)
-    m1.machine.reboot()
-    assert not m1.machine.succeeds("systemctl is-active etcd")
-    hand.exports["lost"] = export_lost(hand, [m2, m3])
-    hand.run("restore", m1)
-    hand.run("verify", m1)
-    heal(m2, m3)
-    hand.assert_refused("stop", m2, "has a quorum")
-    hand.assert_refused("join", m2, "Save this data")
-    hand.run("save", m2, m3)
-    best, restored = hand.compare(m1, m2, m3)
-    assert "/behind/" in restored["losses"][0]
-    hand.choose(best)
-    hand.assert_refused("join", m2, "may be its only copy")
-    operator.assert_nothing_lost(m2, m3)
-
-    hand.choose(restored)
-    operator.give_up("/behind/")
-    for step in ("stop", "join"):
-        hand.run(step, m2, m3)
-    hand.assert_refused("stop", m2, "has a quorum")
-    m2.machine.reboot()
-    assert_three_voters(etcd)
-    operator.assert_nothing_lost()
-
-
-@SETUPS
-def test_the_only_copy_is_neither_restarted_nor_replaced(operator, etcd):
-    members = m1, m2, m3 = etcd.members
-    operator.write("/config/", 10)
-    operator.write("/orders/", 3)
-    kill(*members)
-    wipe(m1, m2)
-    start(m1, m2)
-    operator.write("/config/", 10, m1)
-    operator.write("/other/", 5, m1)
-    hand = ByHand(etcd, operator.folder)
-    hand.print_steps("restart")
-    hand.run("save", m3)
-    hand.choose(next(o for o in hand.compare(m3) if o["keep"].endswith("m3.data")))
-    for step in ("restart", "stop"):
-        hand.assert_refused(step, m3, "--keep=m3")
-
-    hand.print_steps("restore", "--keep=m3")
-    assert "start" not in hand.steps
-    hand.run("save", *members)
-    hand.choose(next(o for o in hand.compare(*members) if " m3:keep:" in o["command"]))
-    operator.write("/other/late", 1, m1)
-    hand.assert_refused("stop", m1, "It has writes after")
-    hand.run("save", m1, m2)
-    hand.choose(next(o for o in hand.compare(*members) if " m3:keep:" in o["command"]))
-    hand.run("stop", *members)
-    hand.run("restore", m3)
-    hand.run("verify", m3)
-    hand.run("join", m1, m2)
-    operator.give_up("/other/")
-    operator.assert_nothing_lost()

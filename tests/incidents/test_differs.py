@@ -42,7 +42,7 @@ def test_all_interfaces_advise_comparing_the_members(
             "steps"
         ]
     ]
-    assert steps == ["clients", "look", "save", "compare", "apply-wal", "decide"]
+    assert steps == ["clients", "look", "setup", "save", "compare", "decide"]
 
     alerts.lasting(900)
     (alert,) = alerts.events

@@ -32,7 +32,7 @@ class RepairCommandsQuery(RestoreCommandsQuery):
         default=(),
         source="members",
         help_text="Name or ID of the member to repair. Without a quorum: of a member "
-        "to restore onto; repeatable.",
+        "to restore onto. Of several, the first is restored and the others are added.",
     )
     keep = optional_text(
         "Name or ID of the member whose data to keep. The steps then give up the other "

@@ -14,7 +14,7 @@ from clusters.queries.external.repair_commands import RepairCommandsView
 class RestoreScriptAnswer(Answer):
     """Commands for a POSIX shell."""
 
-    member = described("Where to run them. Empty: on the panel's machine.")
+    member = described("Where to run them. Empty: on a machine with etcdpanel.")
 
 
 @derived_from(RestoreStepView)
@@ -57,7 +57,7 @@ class RepairCommandsAnswer(Answer):
     )
     summary = described("Who is down, and the likeliest cure.")
     command = described(
-        "The `etcdpanel repair` that runs the steps; empty if it cannot."
+        "The `etcdpanel repair` that does the same; empty if it cannot."
     )
     member = described("The affected member; otherwise empty.")
     steps = RepairStepAnswer(many=True)

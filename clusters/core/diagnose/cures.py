@@ -100,15 +100,6 @@ class Cures:
         flags |= {"--server-name": settings.server_name} if settings.server_name else {}
         return shlex.join(f"{flag}={value}" for flag, value in flags.items())
 
-    def export_lines(self) -> Iterator[str]:
-        """Yield the defaults for repair scripts, whose machines may lack the files."""
-        for flag, value in self._list_flags().items():
-            name, word = variable_name(flag), shlex.quote(value)
-            unusable = f"! -f {word}"
-            if flag == "--user":
-                unusable = '-z "${ETCDCTL_PASSWORD:-}"'
-            yield f'[ -n "${{{name}:-}}" ] || [ {unusable} ] || export {name}={word}'
-
     def _adapt(self, finding: Finding, *, is_analyzed: bool) -> Iterator[Remedy]:
         for remedy in finding.remedies:
             if remedy.kind == RemedyKind.LIST_LEASES:

@@ -12,25 +12,26 @@ from clusters.core.advice.members import (
 from clusters.core.diagnose.observation import Observation
 from clusters.core.diagnose.report import Repair, Report
 from clusters.core.errors import field_error
-from clusters.core.external.conflict_steps import conflict_steps, list_machines
-from clusters.core.external.incidents import Incident, IncidentKind
-from clusters.core.external.member_repair import MemberRejoin, MemberRepair
 from clusters.core.external.members import ExternalMember
-from clusters.core.external.quorum_repair import QuorumRepair
-from clusters.core.external.repair_machines import Machines
 from clusters.core.external.snapshots import detect_application
 from clusters.core.external.summary import is_silent
 from clusters.core.health.alarms import corrupt_members
 from clusters.core.health.issue import IssueCode
+from clusters.core.repair.incidents import Incident, IncidentKind
+from clusters.core.repair.procedures import (
+    Procedure,
+    compare_members,
+    replace_member,
+    restore_quorum,
+)
+from clusters.core.repair.repair_machines import Machines
 from clusters.core.repair.repair_source import RepairSource
 from clusters.core.repair.restore_targets import INSTALLERS, OTHER, RestoreTarget
 from clusters.core.text import say
 
 _IF_ALL_DOWN = say(
-    "If the endpoints are right and all members are down, give each member's endpoint "
-    "and --installer ({names}) to get the repair steps. etcdpanel "
-    "repair runs them over SSH.",
-    names=", ".join(INSTALLERS),
+    "Check the endpoints first. If they are right and all members are down, give each "
+    "member's endpoint to the repair below."
 )
 _CHOOSE_INSTALLER = say(
     "For steps that also stop and start etcd, add --installer ({names}). --data-dir "
@@ -44,15 +45,13 @@ _BEHIND_PROXY = say("For repair steps, give the members' endpoints, not the prox
 class RepairOptions:
     """The user's flags; `target` is None unless one was given.
 
-    `connection` has the flags that reach the cluster, and `client_setup` the shell
-    lines that give etcdctl the user's credentials.
+    `connection` has the flags that reach the cluster.
     """
 
     target: RestoreTarget | None = None
     members: Sequence[str] = ()
     keep: str = ""
     connection: str = ""
-    client_setup: Sequence[str] = ()
 
 
 def with_repairs(report: Report, seen: Observation, options: RepairOptions) -> Report:
@@ -65,10 +64,9 @@ def with_repairs(report: Report, seen: Observation, options: RepairOptions) -> R
         return replace(report, notes=(*report.notes, *notes))
     # More often, an address is mistyped.
     if is_down and not (options.target or members or options.keep):
-        return replace(report, notes=(*report.notes, _IF_ALL_DOWN))
+        report = replace(report, notes=(*report.notes, _IF_ALL_DOWN))
     source = replace(
         RepairSource.from_survey(seen.survey, detect_application(seen.evidence)),
-        client_setup=options.client_setup,
         connection=options.connection,
         damaged=_list_damaged(seen),
     )
@@ -80,14 +78,22 @@ def with_repairs(report: Report, seen: Observation, options: RepairOptions) -> R
     source = replace(source, has_different_data=differs or is_suspected)
     if SPLIT_BRAIN in codes:
         source = replace(source, endpoints=[one.url for one in seen.survey.answers])
-        repairs = [_resolve_conflict(IncidentKind.TWO_CLUSTERS, source, target)]
+        repairs = [
+            _to_repair(
+                Incident(IncidentKind.TWO_CLUSTERS), compare_members(source, target)
+            )
+        ]
     elif is_lost or is_down or options.keep:
         kind = IncidentKind.NO_QUORUM if is_lost else IncidentKind.NO_ANSWER
         incident = Incident(IncidentKind.DATA_CHOSEN, options.keep)
-        plan = QuorumRepair(source, target, members, options.keep)
+        plan = restore_quorum(source, target, members, options.keep)
         repairs = [_to_repair(incident if options.keep else Incident(kind), plan)]
     elif differs and not members:
-        repairs = [_resolve_conflict(IncidentKind.DATA_DIFFERS, source, target)]
+        repairs = [
+            _to_repair(
+                Incident(IncidentKind.DATA_DIFFERS), compare_members(source, target)
+            )
+        ]
     else:
         repairs = list(_repair_members(seen, source, target, members))
     first = () if options.target else (_CHOOSE_INSTALLER,)
@@ -95,22 +101,8 @@ def with_repairs(report: Report, seen: Observation, options: RepairOptions) -> R
     return replace(report, repairs=tuple(noted))
 
 
-def _to_repair(incident: Incident, plan: MemberRepair | QuorumRepair) -> Repair:
-    return Repair(
-        incident.title, tuple(plan.notes()), tuple(plan.steps()), plan.command
-    )
-
-
-def _resolve_conflict(
-    kind: IncidentKind, source: RepairSource, target: RestoreTarget
-) -> Repair:
-    machines = list_machines(source, target)
-    return Repair(
-        Incident(kind).title,
-        machines.list_notes(),
-        tuple(conflict_steps(machines)),
-        machines.format_repair_command(machines.members),
-    )
+def _to_repair(incident: Incident, procedure: Procedure) -> Repair:
+    return Repair(incident.title, *procedure)
 
 
 def _repair_members(
@@ -129,11 +121,11 @@ def _repair_members(
         text = say("The cluster has a quorum: repair one member at a time.")
         raise field_error("member", "invalid", text)
     urls = [url for url in urls if url in names or not names]
-    # Joining also continues with a member that was added, but has not started.
+    # Their steps also replace a member that was added, but has not started.
     added = {member.id for member in source.members if urls and not member.name}
     for one in _list_incidents(seen, [machines.members[name].id for name in names]):
         if one.member_id not in added:
-            repair = _to_repair(one, MemberRepair(source, target, one.member_id))
+            repair = _to_repair(one, replace_member(source, target, one.member_id))
             is_named = one.member_id in source.damaged
             serves = one.member_id in seen.serving
             if one.kind == IncidentKind.MEMBER_DAMAGED and serves and not is_named:
@@ -146,7 +138,7 @@ def _repair_members(
             yield repair
     for url in urls:
         incident = Incident(IncidentKind.NOT_JOINED, url)
-        yield _to_repair(incident, MemberRejoin(source, target, url))
+        yield _to_repair(incident, replace_member(source, target, url, is_listed=False))
 
 
 def _list_damaged(seen: Observation) -> list[str]:

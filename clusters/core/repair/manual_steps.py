@@ -1,6 +1,7 @@
 """Steps that an operator runs by hand, and what restores and repairs share."""
 
 import hashlib
+import re
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -20,6 +21,11 @@ V2_NOTE = say(
 LEARNERS_NOTE = say(
     "Learners and members that never started are not restored. Stop them "
     "too, and add them again afterwards."
+)
+KEEP_OFF_NOTE = say(
+    "After a restore, keep etcd off on the other machines until you add them again, "
+    "also if they come back later. Old members could form a second cluster and accept "
+    "writes."
 )
 KUBERNETES_NOTES = (
     say(
@@ -72,6 +78,11 @@ def describe_clients(*, is_kubernetes: bool) -> Text:
     )
 
 
+def as_word(name: str) -> str:
+    """Return a name that is safe in a file's name."""
+    return re.sub(r"[^\w.-]|^[.-]", "_", name, flags=re.ASCII)
+
+
 def digest(*inputs: object) -> str:
     return hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]
 
@@ -118,19 +129,15 @@ def _fits_flag(text: str) -> bool:
 
 REPAIR_NOTES = (
     say(
-        "Save these steps now. Run each script in sh or bash, as root on the machine "
-        "that it names, always in the same directory. The scripts stop at the first "
-        "error, can be repeated and delete no data."
+        "Save these steps now, because they change with the cluster's state. The "
+        "commands check nothing for you: read each result, and stop at an error. They "
+        "rename old data, and delete none. If its new name is taken, that step has "
+        "run before."
     ),
     say(
-        "The scripts need etcdctl 3.4 or later, and from etcd 3.6 on also etcdutl. Set "
-        "ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY unless the installer's "
-        "certificates apply, and ETCDCTL_USER and ETCDCTL_PASSWORD if root logs in "
-        "with a password."
-    ),
-    say(
-        "If the machines cannot reach the client URLs in a script, set MEMBER_URLS to "
-        "others, separated by spaces."
+        "Keep one sh or bash open as root on each member's machine, and one in a new "
+        "directory on your own. Yours needs etcdpanel, etcdctl, and etcd of the "
+        "members' minor version."
     ),
 )
 STOP_CLIENTS = ManualStep(

@@ -22,10 +22,10 @@ TALOS_SAVE = ManualStep(
     "save",
     say("Save the data of each member"),
     say(
-        "For a member that serves, run “{snapshot}”. For any other, run “{copy}”. The "
-        "files contain all keys and secrets.",
-        snapshot="talosctl -n NODE etcd snapshot etcd-repair/NODE.data",
-        copy="talosctl -n NODE cp /var/lib/etcd/member etcd-repair/NODE.data",
+        "Create the folder copies. For a member that serves, run “{snapshot}”. For any "
+        "other, run “{copy}”. The files contain all keys and secrets.",
+        snapshot="talosctl -n NODE etcd snapshot copies/NODE.db",
+        copy="talosctl -n NODE cp /var/lib/etcd/member copies/NODE",
     ),
 )
 _TALOS_RESET = (

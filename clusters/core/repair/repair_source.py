@@ -27,8 +27,6 @@ class RepairSource:
     cluster: str = ""
     backup_id: str = ""
     backup_revision: int = 0
-    # Shell lines that give etcdctl the user's own credentials
-    client_setup: Sequence[str] = ()
     # The flags of `etcdpanel diagnose` and `etcdpanel repair` that reach the cluster
     connection: str = ""
     # The IDs of members that an alarm names

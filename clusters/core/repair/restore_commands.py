@@ -9,15 +9,14 @@ from clusters.core.backups.revisions import FIRST_ETCDUTL, FIRST_WITH_BUMP
 from clusters.core.errors import ConflictError
 from clusters.core.etcd import ids
 from clusters.core.etcd.releases import Version
-from clusters.core.external.join_steps import KEEP_OFF_NOTE, join_steps
-from clusters.core.external.keep_off_step import keep_off_steps
 from clusters.core.external.members import ExternalMember
-from clusters.core.external.repair_machines import Machines
 from clusters.core.external.snapshots import OPENSHIFT
-from clusters.core.repair import own_procedures
+from clusters.core.repair import own_procedures, procedure_steps
 from clusters.core.repair import restore_scripts as scripts
+from clusters.core.repair.machine_lines import Machine
 from clusters.core.repair.manual_steps import (
     FIRST_WITHOUT_V2,
+    KEEP_OFF_NOTE,
     KUBERNETES_NOTES,
     LEARNERS_NOTE,
     OPENSHIFT_STEP,
@@ -29,6 +28,7 @@ from clusters.core.repair.manual_steps import (
     name_voters,
     rounded_bump,
 )
+from clusters.core.repair.repair_machines import Machines
 from clusters.core.repair.repair_source import RepairSource
 from clusters.core.repair.restore_targets import (
     INSTALLERS,
@@ -70,7 +70,7 @@ class ManualRestore:
     def __init__(
         self, source: RestoreSource, target: RestoreTarget, chosen: Sequence[str] = ()
     ) -> None:
-        self._source = source
+        self._source, self._data_dir = source, target.data_dir
         self._installer = INSTALLERS[target.installer]
         self._file = f"etcd-snapshot-{source.snapshot_id[:8]}.db"
         self._version = Version.parse(source.version) or FIRST_WITH_BUMP
@@ -189,10 +189,12 @@ class ManualRestore:
         )
 
     def _join(self) -> Iterator[ManualStep]:
-        connect = self._machines.connect(self._chosen, cluster_id=self.new_cluster_id)
-        return join_steps(
-            self._machines, self._others, connect, self._token, gives_up_data=True
-        )
+        machines, others, folder = self._machines, self._others, f"before-{self._token}"
+        if others:
+            yield from procedure_steps.look_steps(machines, others, has_copies=False)
+            yield from procedure_steps.join_steps(
+                machines, others, self._chosen, folder
+            )
 
     def _download(self) -> ManualStep:
         source = self._source
@@ -266,7 +268,15 @@ class ManualRestore:
                 lambda _, data: scripts.stop_script(installer, data), everywhere=True
             ),
         )
-        yield from keep_off_steps(self._machines, self._others)
+        if self._others:
+            when = say(
+                "Old members could form a second cluster. Do this now, and on a lost "
+                "machine as soon as it returns, but not after you have added its "
+                "member again."
+            )
+            yield procedure_steps.stop_step(
+                self._machines, self._others, when, "keep-off"
+            )
         yield ManualStep(
             "switch",
             say("Switch to the restored data"),
@@ -313,10 +323,12 @@ class ManualRestore:
         self, build: Callable[[str, Sequence[str]], str], *, everywhere: bool = False
     ) -> tuple[Script, ...]:
         """Build a script from each restored member's name and its `locate` lines."""
-        built = (
-            Script(name, build(name, self._machines.get(name).locate()))
-            for name in (self._all_voters if everywhere else self._voters)
+        voters = self._all_voters if everywhere else self._voters
+        machines = (
+            Machine(name, member, self._installer, self._data_dir)
+            for name, member in voters.items()
         )
+        built = (Script(one.label, build(one.label, one.locate())) for one in machines)
         return tuple(script for script in built if script.text)
 
 

@@ -71,7 +71,7 @@ class Command(StandaloneCommand):
         parser.add_argument(
             "--compare",
             action="store_true",
-            help=_("print the comparison and its fingerprints, also for one file"),
+            help=_("print the comparison, also for one file"),
         )
         parser.add_argument(
             "--apply-wal",
@@ -168,7 +168,6 @@ class Command(StandaloneCommand):
             members=args.member,
             keep=args.keep,
             connection=cures.format_connection(),
-            client_setup=tuple(cures.export_lines()),
         )
         return with_repairs(cures.complete(report), seen, options)
 

@@ -15,10 +15,9 @@ def command_lines(command: str) -> Iterator[str]:
     """Yield the `etcdpanel repair` that replaces the steps, if there is one."""
     if command:
         text = _(
-            "This command compares the data over SSH, shows its plan and asks "
-            "before it "
-            "changes anything. For a machine that is gone, write --lost MEMBER instead "
-            "of its --ssh."
+            "This command compares the data, shows its plan and asks before it changes "
+            "anything. For a machine that is gone, write --lost MEMBER instead of its "
+            "--ssh. Without SSH, write --local MEMBER or --shell MEMBER=COMMAND."
         )
         yield from (*_wrap(text).splitlines(), "", f"  {command}", "")
 
@@ -40,10 +39,12 @@ def step_lines(
         for script in step.scripts if files else step.distinct_scripts:
             place = _("On %(members)s:") % {"members": script.member}
             if files and script in files:
-                yield f"  {place} sh {files[script]}"
+                run = ". ./" if step.name == "setup" else "sh "  # it sets variables
+                yield f"  {place} {run}{files[script]}"
             else:
-                yield from ("", *[place] * bool(script.member), script.text)
+                own = _("On a machine with etcdpanel:")
+                yield from ("", place if script.member else own, script.text)
 
 
 def _wrap(text: str) -> str:
-    return textwrap.fill(text, _WIDTH, break_on_hyphens=False)
+    return textwrap.fill(text, _WIDTH, break_on_hyphens=False, break_long_words=False)

@@ -1,15 +1,20 @@
 """The steps that repair an external cluster, from its last health check."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any, NamedTuple
+from typing import Any
 
 from clusters.core.backups.choice import Choice, list_newest
 from clusters.core.errors import SpecError, field_error
-from clusters.core.external.conflict_steps import conflict_steps, list_machines
-from clusters.core.external.incidents import (
+from clusters.core.external.members import ExternalMember, member_specs, with_former
+from clusters.core.external.snapshots import OPENSHIFT, recorded_members
+from clusters.core.health.divergence import COMPARE_FIRST
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.repair.incidents import (
     Incident,
     IncidentKind,
     damaged_names,
@@ -18,22 +23,14 @@ from clusters.core.external.incidents import (
     find_incident,
     is_voter_down,
 )
-from clusters.core.external.join_steps import KEEP_OFF_NOTE
-from clusters.core.external.member_repair import MemberRejoin, MemberRepair
-from clusters.core.external.members import ExternalMember, member_specs, with_former
-from clusters.core.external.quorum_repair import QuorumRepair
-from clusters.core.external.repair_backups import KnownData
-from clusters.core.external.snapshots import OPENSHIFT, recorded_members
-from clusters.core.health.divergence import COMPARE_FIRST
-from clusters.core.health.issue import IssueCode
-from clusters.core.health.status import ClusterState, MemberStatus
-from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.repair.manual_steps import (
-    LEARNERS_NOTE,
-    REPAIR_NOTES,
-    ManualStep,
-    digest,
+from clusters.core.repair.manual_steps import REPAIR_NOTES, digest
+from clusters.core.repair.procedures import (
+    Procedure,
+    compare_members,
+    replace_member,
+    restore_quorum,
 )
+from clusters.core.repair.repair_backups import KnownData
 from clusters.core.repair.repair_source import RepairSource
 from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.core.text import Text, say
@@ -53,16 +50,6 @@ from clusters.queries.texts import translate
 
 # The number of snapshots that are searched for former members.
 _RECENT_SNAPSHOTS = 100
-_KEEP_OFF_NOTES = (KEEP_OFF_NOTE, LEARNERS_NOTE)
-
-
-class _Plan(NamedTuple):
-    """The steps, and the command that runs them. `general` notes warn of nothing."""
-
-    notes: Iterable[Text]
-    steps: Iterable[ManualStep] = ()
-    command: str = ""
-    general: Sequence[Text] = REPAIR_NOTES
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -171,7 +158,7 @@ class RepairPlanner:
         incident = self._find_incident(members, keep)
         if keep:
             source = self._read_all_members()
-            plan = _plan_quorum(QuorumRepair(source, target, members, keep))
+            plan = restore_quorum(source, target, members, keep)
         elif incident is None:
             plan = self._without_incident()
         elif conflict:
@@ -199,8 +186,8 @@ class RepairPlanner:
         )
         return RepairChecklist(
             commands=commands,
-            warnings=tuple(translate(n) for n in notes if n not in plan.general),
-            general_notes=tuple(translate(n) for n in notes if n in plan.general),
+            warnings=tuple(translate(n) for n in notes if n not in REPAIR_NOTES),
+            general_notes=tuple(translate(n) for n in notes if n in REPAIR_NOTES),
         )
 
     def _describe(self, incident: Incident | None) -> str:
@@ -269,7 +256,7 @@ class RepairPlanner:
             kind = IncidentKind.MEMBER_DOWN
         return Incident(kind, name, member.id)
 
-    def _without_incident(self) -> _Plan:
+    def _without_incident(self) -> Procedure:
         text = say(
             "The last health check shows nothing that these commands repair. For the "
             "next step, see the cluster's page or “etcdpanel cluster show {name}”.",
@@ -280,33 +267,26 @@ class RepairPlanner:
             "{names}.",
             names=", ".join(self.choices),
         )
-        return _Plan((text, choose) if self.serves else (text,))
+        return Procedure((text, choose) if self.serves else (text,))
 
-    def _for_conflict(self, target: RestoreTarget) -> _Plan:
-        machines = list_machines(self._read_all_members(), target)
+    def _for_conflict(self, target: RestoreTarget) -> Procedure:
+        plan = compare_members(self._read_all_members(), target)
         told = (
             (self._facts.get("what"), self._facts.get("do")) if self._conflict else ()
         )
-        notes = (*map(Text.from_json, told), *machines.list_notes())
-        command = machines.format_repair_command(machines.members)
-        return _Plan(notes, conflict_steps(machines), command)
+        return plan._replace(notes=(*map(Text.from_json, told), *plan.notes))
 
     def _read_all_members(self) -> RepairSource:
         return replace(self._read_source(), members=list(self._members.values()))
 
-    def _for_member(self, incident: Incident, target: RestoreTarget) -> _Plan:
+    def _for_member(self, incident: Incident, target: RestoreTarget) -> Procedure:
         ids = {*self._checked, incident.member_id}
         members = [one for one in self._members.values() if one.id in ids]
         source = replace(self._read_source(), members=members)
-        member = self._members[incident.member]
-        is_former = member not in self._cluster.external.members
-        is_unstarted = is_former or not member.name
-        rejoins = is_unstarted and incident.kind == IncidentKind.NOT_JOINED
-        repair = (MemberRejoin if rejoins else MemberRepair)(
-            source, target, incident.member_id
-        )
-        notes = list(repair.notes())
-        if rejoins:
+        is_listed = incident.member_id in self._checked
+        plan = replace_member(source, target, incident.member_id, is_listed=is_listed)
+        notes = list(plan.notes)
+        if incident.kind == IncidentKind.NOT_JOINED:
             notes.append(
                 say("Then show these steps again for any other missing member.")
             )
@@ -325,30 +305,9 @@ class RepairPlanner:
                 name=incident.member,
             )
             notes.insert(0, text)
-        steps = list(repair.steps())
-        # A learner checks no password, so it can run without the panel seeing it.
-        status = self._checked.get(member.id, {}).get("status")
-        is_unseen = member.is_learner and status == MemberStatus.UNKNOWN
-        if is_unseen and repair.machines.has_scripts:
-            running = replace(source, answering={**source.answering, member.id: 0})
-            promotion = MemberRepair(running, target, member.id).steps()
-            # A restart is followed by the same step, and names must be unique.
-            steps = [
-                *promotion,
-                *(
-                    replace(s, name="promote-again") if s.name == "promote" else s
-                    for s in steps
-                ),
-            ]
-            text = say(
-                "The panel cannot see whether {name} runs. If the first step succeeds, "
-                "skip the others.",
-                name=incident.member,
-            )
-            notes.insert(0, text)
-        return _Plan(notes, steps, repair.command)
+        return plan._replace(notes=tuple(notes))
 
-    def _for_quorum(self, target: RestoreTarget, chosen: Sequence[str]) -> _Plan:
+    def _for_quorum(self, target: RestoreTarget, chosen: Sequence[str]) -> Procedure:
         source = self._read_source()
         newest = list_newest(load_history(str(self._cluster.pk)))
         # After a reset that nobody accepted, this includes the data from before it.
@@ -381,7 +340,7 @@ class RepairPlanner:
                 backup_revision=backup.revision,
                 highest_revision=max(source.highest_revision, backup.revision),
             )
-        plan = _plan_quorum(QuorumRepair(source, target, chosen))
+        plan = restore_quorum(source, target, chosen)
         if source.application == OPENSHIFT:
             return plan
         check, *rest = plan.steps
@@ -423,9 +382,3 @@ class RepairPlanner:
             ),
             given_up=self._facts.get("given_up", ()),
         )
-
-
-def _plan_quorum(repair: QuorumRepair) -> _Plan:
-    notes = tuple(repair.notes())
-    general = [note for note in notes if note not in _KEEP_OFF_NOTES]
-    return _Plan(notes, repair.steps(), repair.command, general)

@@ -17,7 +17,7 @@ from clusters.engine.diagnose import collector
 from tests.management.test_diagnose_file import diagnose as run_command
 
 pytestmark = pytest.mark.quick
-CONFLICT_STEPS = "clients look save compare apply-wal decide"
+CONFLICT_STEPS = "clients look setup save compare decide"
 
 
 def serving(number, cluster_id, size):
@@ -62,7 +62,9 @@ def test_a_left_out_member_is_added_again_and_never_restarted():
     left_out = EndpointAnswer(url=url, report=silent, problem=refused_error(url))
     report = diagnose(serving(1, 7, 1), left_out)
     assert [finding.code for finding in report.findings] == ["not_a_member"]
-    assert step_names(report) == ["look save compare apply-wal add-1 promote-1 keep"]
+    assert step_names(report) == [
+        "ask look setup stop save compare keep add-1 start-1 promote-1 check"
+    ]
     (note,) = summarize_external(observe(serving(1, 7, 1), left_out).health, ()).notes
     assert "keep its etcd off" in str(note.do)
 
@@ -141,9 +143,9 @@ def printed(monkeypatch):
 def test_text_leads_with_the_command_and_has_scripts_only_when_asked(printed):
     plain, asked = printed(), printed("--installer=debian")
     assert "--ssh m3=127.0.0.3" in plain
-    assert "set -eu" not in plain
-    assert asked.index("etcdpanel repair ") < asked.index("set -eu")
-    assert "set -eu" in printed("--json")
+    assert "tar -czhf" not in plain
+    assert asked.index("etcdpanel repair ") < asked.index("tar -czhf")
+    assert "tar -czhf" in printed("--json")
 
 
 def test_scripts_are_saved_under_the_numbers_of_their_steps(printed, tmp_path):
@@ -156,6 +158,17 @@ def test_scripts_are_saved_under_the_numbers_of_their_steps(printed, tmp_path):
         if script["member"]
     }
     assert {path.name: path.read_text() for path in tmp_path.iterdir()} == expected
-    assert "02-save-m3.sh" in expected
+    assert "05-save-m3.sh" in expected
     assert all(name in text for name in expected)
-    assert "set -eu" not in text
+    assert "tar -czhf" not in text
+    assert ". ./03-setup-m3.sh" in text
+
+
+def test_the_command_is_offered_if_all_members_are_down():
+    silent, url = MemberReport(endpoint="", reachable=False), "http://127.0.0.3:2379"
+    report = diagnose(
+        EndpointAnswer(url=url, report=silent, problem=refused_error(url))
+    )
+    (repair,) = report.repairs
+    assert repair.command.endswith("--ssh 127.0.0.3")
+    assert "Check the endpoints first" in str(report.notes[-1])

@@ -9,9 +9,9 @@ from django.test.utils import CaptureQueriesContext
 from clusters import queries
 from clusters.core.backups.manifest import DataComparison
 from clusters.core.errors import BackendError
-from clusters.core.external.join_steps import KEEP_OFF_NOTE
 from clusters.core.external.snapshots import describe_source
 from clusters.core.observed import NO_LEADER
+from clusters.core.repair.manual_steps import KEEP_OFF_NOTE
 from clusters.core.text import say
 from clusters.models import Cluster, MetricScrape
 from clusters.queries.external.repair_commands import RepairPlanner, repair_commands
@@ -22,7 +22,8 @@ from tests.stored_snapshots import store_snapshot
 
 NAMES = ("cp1", "cp2", "cp3")
 PATH = "/clusters/a/repair-commands/"
-INSPECTION = "look save compare apply-wal"
+INSPECTION = "ask look setup stop save compare keep"
+CONFLICT = "clients look setup save compare decide"
 
 
 @pytest.fixture
@@ -99,7 +100,7 @@ def test_a_former_member_is_added_and_never_restarted(backup):
     found = repair_commands("a", installer="debian", members=["cp3"])
     assert (found.incident, step_names(found)) == (
         "not_joined",
-        f"{INSPECTION} join keep",
+        f"{INSPECTION} add-1 start-1 promote-1 check",
     )
 
 
@@ -112,7 +113,7 @@ def test_a_learner_that_the_panel_cannot_see_is_promoted_first(db):
     assert names[0] == "promote"
     assert "remove" in names
     assert len(set(names)) == len(names)
-    assert "first step" not in " ".join(repair_commands("a", installer="k3s").notes)
+    assert "promote" not in step_names(repair_commands("a", installer="k3s"))
 
 
 @pytest.mark.parametrize("incident", ["two_clusters", "data_reset"])
@@ -128,7 +129,7 @@ def test_a_member_that_may_have_the_better_data_is_not_replaced(
     check_with("a", [*own, last])
     found = repair_commands("a", members=["cp3"])
     assert found.incident == incident
-    assert step_names(found) == f"clients {INSPECTION} decide"
+    assert step_names(found) == CONFLICT
     assert queries.cluster_page("a").next_act.words == found.title
     if incident == "two_clusters":
         refused = admin_client.post(
@@ -198,10 +199,6 @@ def test_the_empty_cluster_is_not_restarted_once_it_is_stopped(backup):
     check_with("a", answers_of(NAMES, serving=0, silent=3))
     found = repair_commands("a")
     assert "Keep etcd off on cp1, cp2 " in found.notes[0]
-    # The only other member is no majority, so nothing is started before the restore.
-    assert step_names(found).startswith(
-        "look save backup compare apply-wal stop restore"
-    )
     (restore,) = (step for step in found.steps if step.name == "restore")
     assert [script.member for script in restore.scripts] == ["cp3"]
 
@@ -223,12 +220,12 @@ def with_last_member(answers, **changes):
     ]
 
 
-def test_a_learner_at_a_new_address_is_started_and_not_removed(backup):
+def test_a_learner_at_a_new_address_is_added_again_and_not_restarted(backup):
     new = {"id": 5, "name": "", "peer_urls": ("http://new:2380",), "client_urls": ()}
     check_with("a", with_last_member(answers_of(NAMES, 2), is_learner=True, **new))
     found = repair_commands("a")
-    assert step_names(found) == f"{INSPECTION} add-1 promote-1 keep"
-    assert "peer URL http://new:2380," in " ".join(found.notes)
+    assert step_names(found) == f"{INSPECTION} remove add-1 start-1 promote-1 check"
+    assert "--peer-urls=http://new:2380 " in str(found.steps)
 
 
 def test_a_member_that_differed_in_a_snapshot_is_rebuilt_only_if_named(
@@ -241,12 +238,11 @@ def test_a_member_that_differed_in_a_snapshot_is_rebuilt_only_if_named(
     backup.save()
     check_with("a", answers)
     assert queries.cluster_page("a").next_act.words == "Compare the members' keys"
-    assert step_names(repair_commands("a")) == f"clients {INSPECTION} decide"
+    assert step_names(repair_commands("a")) == CONFLICT
     found = repair_commands("a", members=["cp3"])
     assert "cp3 differs" in found.notes[0]
-    assert step_names(found).startswith(f"{INSPECTION} stop remove ")
-    assert len(found.steps[1].scripts) == 3
-    assert "may be its only copy" in found.steps[4].scripts[0].text
+    assert step_names(found).startswith(f"{INSPECTION} remove ")
+    assert found.steps[4].scripts[0].text.count("snapshot save") == 2
     alerts.lasting(900)
     (alert,) = (one for one in alerts.events if one.rule == "data_at_risk")
     assert str(alert.next_step).startswith("Replace no member yet")
@@ -274,6 +270,5 @@ def test_only_notes_about_data_are_warnings(backup):
     warnings, general = " ".join(found.warnings), " ".join(found.general_notes)
     assert "all writes after revision 6" in warnings
     assert str(KEEP_OFF_NOTE) in warnings
-    assert "Save these steps now." in general
-    assert "First install etcd" in general
+    assert "Save these steps now" in general
     assert sorted(found.warnings + found.general_notes) == sorted(found.commands.notes)

@@ -145,13 +145,13 @@ def test_fragmentation_is_cured_with_the_users_files_and_login(tmp_path, line):
         assert problems(diagnose(etcd)) == {"gateway_refuses_name"}  # only a note
 
 
-def follow_repair(operator, report, keep=None, **variables):
+def follow_repair(operator, report, keep=""):
     """Follow the steps for data that is lost or wrong."""
     (repair,) = report["repairs"]
-    operator.follow_printed(repair["steps"])
-    if "Saved" in operator.run("save"):
-        operator.compare(keep)
-    operator.replace_data(**variables)
+    operator.follow(repair["steps"])
+    operator.save(*operator.members("save"))
+    operator.compare(keep)
+    operator.replace_data()
 
 
 @each_release
@@ -173,7 +173,7 @@ def test_a_lost_member_and_then_a_lost_quorum_are_repaired(tmp_path, line):
         wipe(*etcd.members[1:])
         report = diagnose(etcd, data_dir)
         assert (report["exit"], report["findings"][0]["code"]) == (5, "no_quorum")
-        follow_repair(operator, report, LOST="member1,member2")
+        follow_repair(operator, report)
         report = diagnose(etcd)
         assert (problems(report), report["repairs"]) == (set(), [])
         assert "kept" in etcd.etcdctl("get", "key")
@@ -401,6 +401,8 @@ def test_a_member_that_returns_to_a_cured_database_is_defragmented(tmp_path):
         down.start()
         steps = {step["name"]: step for step in report["repairs"][0]["steps"]}
         (script,) = steps["defragment"]["scripts"]
+        replace(etcd, members=[down]).etcdctl("get", "key")
         run_printed("3.7", script["text"], down.folder)
+        run_printed("3.7", steps["disarm"]["scripts"][0]["text"], down.folder)
         replace(etcd, members=[down]).etcdctl("put", "key", "planted" * 1000)
         assert problems(diagnose(etcd)) == set()

@@ -144,14 +144,10 @@ def test_diagnose_finds_an_outvoted_copy_and_its_advice_keeps_it(tmp_path, line,
         operator, (*wrong, good) = Operator(etcd, tmp_path), etcd.members
         operator.diagnose(f"--member={good.name}")
         assert "restart" not in operator.steps
-        operator.run("stop", "Save this data")
-        operator.run("remove", "The member serves")
-        operator.save_and_compare(good)
-        refusal = operator.run("stop", "may be its only copy")
         if way == "restore":
-            operator.follow_refusal(refusal)
-            operator.save_and_compare(good)
-            operator.run("stop", "Stop the others first", [good])
+            operator.get_steps_from("keep")
+            operator.save(*etcd.members)
+            assert operator.compare(good.name)["gives_up"]
             operator.replace_data()
         else:
             etcd.etcdctl("move-leader", f"{read(good).member_id:x}")
@@ -159,7 +155,7 @@ def test_diagnose_finds_an_outvoted_copy_and_its_advice_keeps_it(tmp_path, line,
                 report = operator.diagnose(f"--member={member.name}")
                 assert "differs" in report["found"]
                 assert "move-leader" in str(report["repairs"][0]["notes"])
-                follow_repair(operator, report, good)
+                follow_repair(operator, report, good.name)
         assert count_orders(etcd) == [ORDERS] * 3
         assert "Data consistency" in read_report(*flags, "--analyze")["passed"]
 

@@ -1,7 +1,6 @@
 """A running panel's repair commands bring real members back to a healthy cluster."""
 
 import shlex
-from urllib.parse import urlencode
 
 import pytest
 
@@ -36,42 +35,34 @@ class PanelOperator(Operator):
         )
 
     def show(self, incident):
-        query = urlencode({"data_dir": self.data_dir})
-        found = self.panel.get(f"/clusters/{self.name}/repair-commands/?{query}")
+        found = self.panel.get(f"/clusters/{self.name}/repair-commands/")
         assert found["incident"] == incident
-        self.follow_printed(found["steps"])
+        self.follow(found["steps"])
         return found
 
     def manage(self, step):
         """Run the step's command of the panel on the operator's machine."""
         (script,) = self.steps[step]
-        _, *arguments = shlex.split(script["text"].rpartition("&& ")[2])
-        paths = (f"{self.desk}/{a}" if a.endswith(".data") else a for a in arguments)
+        _, *arguments = shlex.split(script["text"])
+        paths = (f"{self.desk}/{a}" if a.endswith(".db") else a for a in arguments)
         return self.panel.manage(*paths)
 
     def rejoin(self, member):
-        """Ask the panel again before each step, as after an interruption."""
-        earlier = []
-        for step in ("add-1", "add-1", "promote"):
-            notes = self.await_step(None)["verdict"]["notes"]
-            command = f"etcdpanel cluster repair-commands {self.name}"
-            assert [command] in [note["commands"] for note in notes]
-            self.show("not_joined")
-            printed = self.run(step, on=[member]).split()
-            flags = [word for word in printed if word.startswith("--initial-cluster")]
-            if flags and earlier:
-                assert flags == earlier
-                member.flags += flags
-                member.start()
-                self.panel.await_check(self.name, have_all_started)
-            earlier = flags
+        """Ask the panel again before the promotion, as after an interruption."""
+        notes = self.await_step(None)["verdict"]["notes"]
+        command = f"etcdpanel cluster repair-commands {self.name}"
+        assert [command] in [note["commands"] for note in notes]
+        self.show("not_joined")
+        assert self.add(1) is member
+        self.panel.await_check(self.name, have_all_started)
+        self.show("not_joined")
+        self.repeat("promote")
 
-    def restore_survivor(self):
-        self.run("save", on=self.etcd.members[:1])
+    def restore_newest(self, *members):
+        self.save(*members)
         self.manage("backup")
         self.compare()
-        self.stop(on=self.etcd.members[:1])
-        self.restore(LOST="node-2 node-3")
+        self.restore()
 
     def finish(self, keys):
         self.await_step("Accept the new cluster ID")
@@ -98,9 +89,7 @@ def test_one_member_and_then_two_are_destroyed(panel, name, tmp_path, auth):
         wipe(etcd.members[2])
         operator.await_step("Bring back node-3")
         operator.show("member_down")
-        assert "nothing to compare" in operator.run("save")
-        operator.stop()
-        operator.run("remove")
+        operator.repeat("remove")
         operator.rejoin(etcd.members[2])
         etcd.etcdctl("put", "after-the-backup", "1")
         keys = keys_of(etcd.etcdctl(*READ_ALL))
@@ -112,7 +101,7 @@ def test_one_member_and_then_two_are_destroyed(panel, name, tmp_path, auth):
         if not auth:
             operator.manage("panel-snapshot")
             assert "It has revision 2." in str(operator.show("no_quorum")["steps"])
-        operator.restore_survivor()
+        operator.restore_newest(etcd.members[0])
         operator.finish(keys)
 
 
@@ -131,10 +120,8 @@ def test_the_change_log_is_restored_if_no_member_survives(panel, name, tmp_path)
         operator.show("no_answer")
         operator.manage("panel-log")
         operator.show("no_answer")
-        operator.manage("backup")
-        operator.save_and_compare()
-        operator.stop()
-        operator.restore(LOST="node-1 node-2 node-3")
+        (etcd.members[0].folder / "data/member").mkdir()
+        operator.restore_newest()
         operator.finish(keys)
         until(lambda: panel.get(window)["ranges"][-1]["last_revision"] > 10**9)
 
@@ -147,12 +134,11 @@ def test_old_members_that_return_after_a_restore_are_saved(panel, name, tmp_path
         kill(*old)
         operator.await_step("Bring back the quorum")
         operator.show("no_quorum")
-        operator.restore_survivor()
+        operator.restore_newest(restored)
         start(etcd, *old).etcdctl("put", "key", "2")
         operator.await_step("Decide which cluster to keep")
         operator.show("two_clusters")
-        operator.run("decide", "Save this data", old)
-        assert len(operator.save_and_compare(restored)["gives_up"]) >= len(old)
-        operator.run("decide", "chose to keep", [restored])
-        operator.stop("decide", old)
+        operator.save()
+        assert len(operator.compare(restored.name)["gives_up"]) == len(old)
+        kill(*old)
         operator.await_step("Accept the new cluster ID")

@@ -1,25 +1,27 @@
-"""The machines of a repair: their names, and the addresses that scripts may dial."""
+"""The machines of a repair by hand, and their names and addresses as shell words."""
 
 import re
 import shlex
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from urllib.parse import urlsplit
 
 from clusters.core.errors import field_error
-from clusters.core.external import client_scripts, data_scripts
-from clusters.core.external.machine_scripts import Machine
+from clusters.core.external.etcdctl_flags import variable_name
 from clusters.core.external.members import ExternalMember, member_specs
 from clusters.core.external.snapshots import OPENSHIFT, is_behind_proxy
-from clusters.core.repair.manual_steps import (
-    REPAIR_NOTES,
-    Script,
-    name_voters,
-)
+from clusters.core.repair.manual_steps import as_word, digest, name_voters
 from clusters.core.repair.repair_source import RepairSource
-from clusters.core.repair.restore_targets import INSTALLERS, RestoreTarget
-from clusters.core.text import Text, say, sentences
+from clusters.core.repair.restore_targets import (
+    INSTALLERS,
+    NAME_PLACEHOLDER,
+    RestoreTarget,
+)
+from clusters.core.text import NOTHING, Text, say
 
+_HOST = re.compile(r"://(?:\[([\w:.]+)\]|(\w[\w.-]*))", re.ASCII)
+_CREDENTIALS = ("--cacert", "--cert", "--key", "--user")
+_ASK_NAME, _ASK_PEERS = '"${MEMBER_NAME:?}"', '"${PEER_URLS:?}"'
 _URL = re.compile(r"https?://[\w.:\[\]%-]+/?", re.ASCII)
 
 
@@ -47,15 +49,20 @@ class Machines:
 
     def _match_endpoint(self, name: str) -> None:
         """A cluster that restarted empty has no client URL of a member that is down."""
-        hosts = self.get(name).hosts
+        hosts = self._list_hosts(name)
         urls = [url for url in self._list_spare() if urlsplit(url).hostname in hosts]
         if len(urls) == 1:
             member = replace(self.members[name], endpoint=urls[0])
             self.voters[name] = self.members[name] = member
 
+    def _list_hosts(self, name: str) -> list[str]:
+        member = self.members[name]
+        urls = " ".join(member.peer_urls) or member.endpoint
+        return [ipv6 or host for ipv6, host in _HOST.findall(urls)]
+
     def _list_spare(self) -> list[str]:
         """Return the endpoints that belong to no member."""
-        taken, given = self.urls(self.members), self.source.endpoints
+        taken, given = self._list_all_urls(self.members), self.source.endpoints
         return [url for url in given if _URL.fullmatch(url) and url not in taken]
 
     @property
@@ -65,7 +72,7 @@ class Machines:
 
     def add_endpoint(self, url: str) -> None:
         """Let it stand for a machine, unless it is a member's or is no endpoint."""
-        if _URL.fullmatch(url) and url not in self.urls(self.members):
+        if _URL.fullmatch(url) and url not in self._list_all_urls(self.members):
             self.members.setdefault(url, ExternalMember(id="", name="", endpoint=url))
 
     def add_former_voter(self, text: str) -> None:
@@ -109,71 +116,85 @@ class Machines:
 
         return sorted(self.voters, key=rank)
 
-    def urls(self, names: Iterable[str]) -> list[str]:
+    def _list_all_urls(self, names: Iterable[str]) -> list[str]:
         """Return the members' client URLs, but none that would give up TLS."""
         members = [self.members[name] for name in names]
-        urls = [url for m in members for url in (*m.client_urls, m.endpoint)]
+        urls = [url for m in members for url in (m.endpoint, *m.client_urls)]
         given = self.source.endpoints
         if given and all(url.startswith("https:") for url in given):
             urls = [url for url in urls if url.startswith("https:")]
         return list(dict.fromkeys(filter(_URL.fullmatch, urls)))
 
-    def client(self, names: Iterable[str]) -> list[str]:
-        names = list(names)
-        urls = self.urls(names) or (self._list_spare() if names else [])
-        lines = client_scripts.client_lines(self.installer, urls)
-        return [*self.source.client_setup, *lines]
+    def list_urls(self, names: Iterable[str]) -> list[str]:
+        """Return one client URL for each member, or else the endpoints of none."""
+        urls = [url for name in names for url in self._list_all_urls([name])[:1]]
+        return list(dict.fromkeys(urls)) or self._list_spare() or ["CLIENT_URL"]
 
-    def connect(
-        self, names: Iterable[str], *, cluster_id: str = "", old_id: str = ""
-    ) -> list[str]:
-        """Return lines that point etcdctl at one of the members that has a quorum."""
-        return [*self.client(names), *client_scripts.connect_lines(cluster_id, old_id)]
+    @property
+    def old_folder(self) -> str:
+        """The name for old data. It is fixed, so that a repeated step moves nothing."""
+        return f"before-repair-{digest(sorted(m.id for m in self.members.values()))}"
 
-    def each(
-        self, names: Iterable[str], build: Callable[[Machine], str]
-    ) -> tuple[Script, ...]:
-        built = (Script(name, build(self.get(name))) for name in names)
-        return tuple(script for script in built if script.text)
+    def name_file(self, name: str) -> str:
+        """Return a file name that no other member has."""
+        word = as_word(name.rpartition("://")[2])
+        taken = ["cluster", *(as_word(n.rpartition("://")[2]) for n in self.members)]
+        return word if taken.count(word) == 1 else f"{word}-{digest(name)}"
 
-    def get(self, name: str) -> Machine:
-        return Machine(name, self.members[name], self.installer, self._target.data_dir)
+    def format_name(self, name: str) -> str:
+        own = self.members[name].name
+        return shlex.quote(own) if own and own.isprintable() else _ASK_NAME
 
-    def list_notes(self) -> tuple[Text, ...]:
-        return REPAIR_NOTES if self.has_scripts else ()
+    def format_peers(self, name: str, prefix: str = "") -> str:
+        """Return its peer URLs, each after the prefix."""
+        urls = ",".join(prefix + url for url in self.members[name].peer_urls)
+        return shlex.quote(urls) if urls and urls.isprintable() else prefix + _ASK_PEERS
 
-    def describe_stop(self, text: Text) -> Text:
-        """Add how etcd is stopped, and kept off."""
-        if self.installer.stop:
-            return sentences(text, say("The step that adds the member undoes this."))
-        how = say(
-            "Stop etcd yourself when told to. With systemd, run “systemctl disable "
-            "--now UNIT”. With Docker, run “docker update --restart=no NAME” and stop "
-            "the container. Undo that when you start the member again."
+    def describe_unknown(self, name: str) -> Text:
+        if (
+            self.format_name(name) != _ASK_NAME
+            and self.format_peers(name) != _ASK_PEERS
+        ):
+            return NOTHING
+        return say(
+            "First export MEMBER_NAME and PEER_URLS, with the name and the advertised "
+            "peer URL from this member's settings."
         )
-        return sentences(text, how)
 
-    def describe_not_kept(self, name: str, *, is_listed: bool = True) -> str:
-        """Once the cluster no longer lists a member, only its endpoint names it."""
-        given = (url for url in self.urls([name]) if url in self.source.endpoints)
-        keep = name if is_listed else next(given, name)
-        return data_scripts.describe_not_kept(self.format_steps_command(keep=keep))
+    def format_data_dir(self, name: str) -> str:
+        """A name that the cluster reports must not lead out of the data directory."""
+        own = self.members[name].name
+        word = _ASK_NAME if "/" in own or own in {".", ".."} else self.format_name(name)
+        parts = self._target.data_dir.split(NAME_PLACEHOLDER)
+        return word.join(part and shlex.quote(part) for part in parts)
 
-    def format_repair_command(
-        self, names: Iterable[str], flags: Iterable[str] = ()
-    ) -> str:
+    def list_exports(self) -> list[str]:
+        """Return the lines that give etcdctl the connection's credentials."""
+        flags = (word.partition("=") for word in shlex.split(self.source.connection))
+        return [
+            f"export {variable_name(flag)}={shlex.quote(value)}"
+            for flag, _, value in flags
+            if flag in _CREDENTIALS
+        ]
+
+    @staticmethod
+    def format_etcdctl(urls: Sequence[str], command: str) -> str:
+        """Use the variable, since etcdctl refuses the flag if the user has set it."""
+        return f"ETCDCTL_ENDPOINTS={shlex.quote(','.join(urls))} etcdctl {command}"
+
+    def format_command(self, command: str, *flags: str) -> str:
+        """Return an `etcdpanel` command that dials every member."""
+        lacks_endpoint = any(not one.endpoint for one in self.members.values())
+        words = shlex.join([*["--cluster"] * lacks_endpoint, *flags])
+        return f"etcdpanel {command} {self.source.connection} {words}".rstrip()
+
+    def format_repair_command(self, names: Iterable[str], *flags: str) -> str:
         """Return `etcdpanel repair` for these machines; "" if it cannot change them."""
-        if not self.has_scripts:
-            return ""
-        words = ["--cluster"] * any(not one.endpoint for one in self.members.values())
-        for machine in map(self.get, names):
-            host = next(iter(machine.hosts), "DESTINATION")
-            words += [
-                "--ssh",
-                f"{machine.label}={host}" if machine.member.name else host,
-            ]
-        words += flags
-        return f"etcdpanel repair {self.source.connection} {shlex.join(words)}"
+        words = []
+        for name in names:
+            host = next(iter(self._list_hosts(name)), "DESTINATION")
+            words += ["--ssh", f"{name}={host}" if self.members[name].name else host]
+        return self.format_command("repair", *words, *flags) if self.has_scripts else ""
 
     def format_steps_command(self, keep: str = "") -> str:
         """Return the command that prints steps; with `keep`, those that restore it."""
@@ -182,7 +203,6 @@ class Machines:
         if target.data_dir != self.installer.data_dir:
             words.append(f"--data-dir={target.data_dir}")
         words += [f"--keep={keep}"] if keep else []
-        command = f"diagnose {source.connection}"
-        if source.cluster:
-            command = f"cluster repair-commands {source.cluster}"
-        return f"etcdpanel {command} {shlex.join(words)}"
+        if not source.cluster:
+            return self.format_command("diagnose", *words)
+        return f"etcdpanel cluster repair-commands {source.cluster} {shlex.join(words)}"
