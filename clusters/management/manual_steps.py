@@ -9,6 +9,7 @@ from django.utils.translation import gettext as _
 from clusters.core.repair.manual_steps import Script, as_word
 from clusters.management.files import write_files
 from clusters.queries.backups.restore_commands import RestoreStepView
+from clusters.queries.backups.step_text import ScriptFiles
 
 
 def add_target_arguments(parser: CommandParser, member_help: str) -> None:
@@ -51,16 +52,20 @@ def add_repair_arguments(parser: CommandParser) -> None:
 
 def save_scripts(
     folder: str, repairs: Sequence[Sequence[RestoreStepView]]
-) -> dict[Script, str]:
+) -> ScriptFiles:
     """Write the scripts for the members' machines, and return the name of each file."""
-    names: dict[Script, str] = {}
+    names: dict[tuple[str, Script], str] = {}
     numbered = (pair for steps in repairs if folder for pair in enumerate(steps, 1))
     for number, step in numbered:
-        for script in (s for s in step.scripts if s.member and s not in names):
+        for script in (
+            s for s in step.scripts if s.member and (step.name, s) not in names
+        ):
             name = f"{number:02}-{step.name}-{as_word(script.member)}"
             while f"{name}.sh" in names.values():
                 name += "+"  # of another repair
-            names[script] = f"{name}.sh"
+            names[step.name, script] = f"{name}.sh"
     if names:
-        write_files(Path(folder), {name: f"{s.text}\n" for s, name in names.items()})
+        write_files(
+            Path(folder), {name: f"{s.text}\n" for (_, s), name in names.items()}
+        )
     return names

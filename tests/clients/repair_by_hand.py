@@ -33,12 +33,12 @@ class ByHand(Operator):
 
     def configure(self, member, cluster):
         config = INSTALLERS[self.etcd.installer].config
-        state = "--initial-cluster-state=existing"
+        state, flag = "--initial-cluster-state", f"--initial-cluster={cluster}"
         edit = {
-            "kubeadm": f"sed -i 's|- --initial-cluster=.*|- --initial-cluster={cluster}"
-            f"\\n    - {state}|;/initial-cluster-state/{{/=existing/!d}}' {STOPPED_POD}",
-            "systemd": f"sed -i 's|--initial-cluster [^ ]*|--initial-cluster {cluster}|;"
-            f"s|--initial-cluster-state new|{state}|' {config}",
+            "kubeadm": f"sed -i '/{state}/d;s|- --initial-cluster=.*|- {flag}"
+            f"\\n    - {state}=existing|' {STOPPED_POD}",
+            "systemd": f"sed -i 's|--initial-cluster [^ ]*|{flag}|;"
+            f"s|{state} new|{state} existing|' {config}",
         }
         member.machine.run(
             edit.get(self.etcd.installer, f"cat >>{config}"),

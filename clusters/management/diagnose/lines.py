@@ -11,7 +11,7 @@ from clusters.core.repair.manual_steps import Script
 from clusters.core.repair.restore_targets import INSTALLERS
 from clusters.management.tables import format_table
 from clusters.queries.backups.restore_commands import RestoreStepView
-from clusters.queries.backups.step_text import command_lines, step_lines
+from clusters.queries.backups.step_text import ScriptFiles, command_lines, step_lines
 from clusters.queries.codes import translate_code
 
 Document = Mapping[str, Any]
@@ -21,7 +21,7 @@ _WIDTH = 80
 def report_lines(
     document: Document,
     tables: Iterable[str] = (),
-    files: Mapping[Script, str] | None = None,
+    files: ScriptFiles | None = None,
     *,
     has_steps: bool = True,
 ) -> Iterator[str]:
@@ -127,7 +127,7 @@ def _finding_lines(finding: Document) -> Iterator[str]:
 
 
 def _repair_lines(
-    repair: Document, files: Mapping[Script, str] | None, *, has_steps: bool
+    repair: Document, files: ScriptFiles | None, *, has_steps: bool
 ) -> Iterator[str]:
     yield from ("", repair["title"], *command_lines(repair["command"]))
     if has_steps or not repair["command"]:

@@ -9,6 +9,8 @@ from clusters.core.repair.manual_steps import Script
 from clusters.queries.backups.restore_commands import RestoreStepView
 
 _WIDTH = 78
+# The file of each saved script, by the name of its step
+ScriptFiles = Mapping[tuple[str, Script], str]
 
 
 def command_lines(command: str) -> Iterator[str]:
@@ -25,7 +27,7 @@ def command_lines(command: str) -> Iterator[str]:
 def step_lines(
     notes: Iterable[str],
     steps: Iterable[RestoreStepView],
-    files: Mapping[Script, str] | None = None,
+    files: ScriptFiles | None = None,
 ) -> Iterator[str]:
     """Yield the text wrapped, and the scripts as they are, or else their `files`."""
     yield from map(_wrap, notes)
@@ -38,9 +40,9 @@ def step_lines(
         yield _wrap(step.description)
         for script in step.scripts if files else step.distinct_scripts:
             place = _("On %(members)s:") % {"members": script.member}
-            if files and script in files:
+            if file := (files or {}).get((step.name, script)):
                 run = ". ./" if step.name == "setup" else "sh "  # it sets variables
-                yield f"  {place} {run}{files[script]}"
+                yield f"  {place} {run}{file}"
             else:
                 own = _("On a machine with etcdpanel:")
                 yield from ("", place if script.member else own, script.text)

@@ -82,7 +82,8 @@ def test_without_a_quorum_a_write_that_only_a_wal_has_is_restored(operator):
     members = m1, m2, m3 = etcd.members
     config, unit = INSTALLERS[etcd.installer].config, "/etc/systemd/system/etcd.service"
     m2.machine.run(
-        f"echo {SLOW_COMMITS} >>{config}; mv {unit} /opt/; ln -s /opt/etcd.service {unit};"
+        f"echo {SLOW_COMMITS} >>{config}; mv {unit} /opt/;"
+        f" ln -s /opt/etcd.service {unit};"
         " systemctl daemon-reload; systemctl restart etcd"
     )
     operator.write("/only-in-the-wal/", 3)
@@ -152,7 +153,8 @@ class InDocker(ByHand):
             f" -e {SLOW_COMMITS} {REPOSITORY}:{tag} etcd --name={member.name}"
             f" --data-dir=/data --initial-cluster={cluster}"
             f" --initial-cluster-state={state} --listen-client-urls={member.url}"
-            f" --advertise-client-urls={member.url} --listen-peer-urls={member.peer_url}"
+            f" --advertise-client-urls={member.url}"
+            f" --listen-peer-urls={member.peer_url}"
             f" --initial-advertise-peer-urls={member.peer_url}"
         )
 

@@ -32,7 +32,7 @@ UNTRANSLATED = {
     *("kubeadm", "kubectl", "kubelet", "kubespray", "certs", "renew", "all"),
     *("ago", "latest", "offsite", "app", "services", "image", "snapshot"),
     *("auth", "enable", "user", "password"),
-    *("sh", "bash", "systemctl", "disable", "UNIT", "FINGERPRINTS", "LOST"),
+    *("sh", "bash", "systemctl", "disable", "DATA", "ls"),
     *("jq", "SCOPE"),
     # Of the sample rows
     *("root", "demo", "world", "pretended", "engine", "docker", "nginx", "pid"),
