@@ -9,13 +9,13 @@ from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError
 from clusters.core.etcd.ids import as_hex_or_empty
-from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.repair.incidents import (
+from clusters.core.external.incidents import (
     Incident,
     IncidentKind,
     find_conflict,
     repair_command,
 )
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Observation
 from clusters.models.history import load_history

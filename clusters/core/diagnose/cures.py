@@ -8,15 +8,15 @@ from clusters.core.advice.space_risks import ABOUT_SPACE
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind
 from clusters.core.diagnose.observation import Observation
-from clusters.core.diagnose.report import Report
-from clusters.core.etcd.etcdctl_line import EtcdctlLine
-from clusters.core.external.etcdctl_flags import FLAGS, variable_name
-from clusters.core.external.examination_rules import can_be_endpoint
-from clusters.core.external.option_syntax import (
+from clusters.core.diagnose.option_syntax import (
     USE_INSTALLER,
     describe_options,
     is_known_installer,
 )
+from clusters.core.diagnose.report import Report
+from clusters.core.etcd.etcdctl_line import EtcdctlLine
+from clusters.core.external.etcdctl_flags import FLAGS, variable_name
+from clusters.core.external.examination_rules import can_be_endpoint
 from clusters.core.health.issue import IssueCode
 from clusters.core.text import Text, say
 

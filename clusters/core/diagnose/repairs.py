@@ -12,12 +12,12 @@ from clusters.core.advice.members import (
 from clusters.core.diagnose.observation import Observation
 from clusters.core.diagnose.report import Repair, Report
 from clusters.core.errors import field_error
+from clusters.core.external.incidents import Incident, IncidentKind
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.snapshots import detect_application
 from clusters.core.external.summary import is_silent
 from clusters.core.health.alarms import corrupt_members
 from clusters.core.health.issue import IssueCode
-from clusters.core.repair.incidents import Incident, IncidentKind
 from clusters.core.repair.procedures import (
     Procedure,
     compare_members,

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.topology import quorum
+from clusters.core.external.incidents import find_incident, repair_command
 from clusters.core.external.member_health import CheckedMember, diagnose_endpoint
 from clusters.core.external.survey import PROXY_ID, EndpointAnswer
 from clusters.core.health import lost_keys
@@ -20,7 +21,6 @@ from clusters.core.health.reachability import HOST_UNREACHABLE
 from clusters.core.health.status import ClusterState, describe_fault_tolerance
 from clusters.core.health.summary import HealthSummary, describe_cut_off
 from clusters.core.observed import NO_LEADER, MemberReport
-from clusters.core.repair.incidents import find_incident, repair_command
 from clusters.core.text import NOTHING, Text, say, say_count
 
 LEARNERS_ONLY = "learners_only"

@@ -8,10 +8,10 @@ from typing import Any
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.cluster_finding import Remedy
 from clusters.core.errors import Problem
+from clusters.core.external.incidents import Incident
 from clusters.core.health.lost_data import is_lost
 from clusters.core.health.reachability import UNREACHABLE_CAUSES
 from clusters.core.health.status import MemberStatus
-from clusters.core.repair.incidents import Incident
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text
 from clusters.core.tls.client_files import etcdctl_command

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from clusters.core.external.incidents import repair_command
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.lost_data import DATA_UNREADABLE
 from clusters.core.health.status import MemberStatus
@@ -13,7 +14,6 @@ from clusters.core.recommendations.action import (
     ObservedVoter,
     RecommendedAction,
 )
-from clusters.core.repair.incidents import repair_command
 from clusters.core.text import Text, say, say_count
 
 

@@ -17,7 +17,12 @@ COPIES = "copies"
 _FIRST_WITH_LEARNERS = Version(3, 4, 0)
 _FIND_DATA = "find / -path /proc -prune -o -path '*/member/snap/db' -print"
 _SETTINGS = "data.dir|wal.dir|config.file|force.new.cluster|EnvironmentFile|path:"
-NO_FORCE = say(
+_KUBEADM_JOIN = say(
+    "Instead of these steps, a new machine can join with kubeadm. Delete the old Node "
+    "with kubectl delete node, and run kubeadm join --control-plane, with the "
+    "--certificate-key from kubeadm init phase upload-certs --upload-certs."
+)
+_NO_FORCE = say(
     "Remove force-new-cluster from the settings of every member: at each start, it "
     "expels the others."
 )
@@ -62,7 +67,7 @@ def look_steps(
     yield ManualStep(
         "look",
         say("Look at {name}", name=", ".join(names)),
-        sentences(text, NO_FORCE),
+        sentences(text, _NO_FORCE),
         (
             *(Script(name, "\n".join([*log, *settings, _FIND_DATA])) for name in names),
             *(Script(name, settings[0]) for name in others),
@@ -163,6 +168,7 @@ def join_steps(
     """Add the stopped members to the serving `voters`. Old data goes to `folder`."""
     version = Version.parse(machines.source.version) or _FIRST_WITH_LEARNERS
     has_learners, voters = version >= _FIRST_WITH_LEARNERS, list(voters)
+    first = _KUBEADM_JOIN if machines.installer.is_static_pod else NOTHING
     for number, name in enumerate(names, 1):
         flags = (
             f"{'--learner ' * has_learners}--peer-urls={machines.format_peers(name)}"
@@ -178,7 +184,7 @@ def join_steps(
         yield ManualStep(
             f"add-{number}",
             say("Add {name} again", name=name),
-            sentences(machines.describe_unknown(name), text),
+            sentences(first, machines.describe_unknown(name), text),
             (
                 Script("", machines.format_etcdctl(machines.list_urls(voters), add)),
                 Script(name, format_set_aside(folder)),
@@ -231,12 +237,4 @@ def _describe_settings(machines: Machines) -> Text:
         where = say("A container must be created again with these settings.")
         return sentences(text, where)
     config = STOPPED_POD if installer.is_static_pod else installer.config
-    text = sentences(text, say("The settings are usually in {file}.", file=config))
-    if not installer.is_static_pod:
-        return text
-    join = say(
-        "A new machine needs neither this step nor the previous one. Delete the old "
-        "Node with kubectl delete node, and run kubeadm join --control-plane, with the "
-        "--certificate-key from kubeadm init phase upload-certs --upload-certs."
-    )
-    return sentences(text, join)
+    return sentences(text, say("The settings are usually in {file}.", file=config))

@@ -9,6 +9,7 @@ from django.utils import timezone
 from clusters.core.cluster_finding import build_warning
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.client_command import external_etcdctl
+from clusters.core.external.incidents import repair_command, track_given_up
 from clusters.core.external.member_health import check_members
 from clusters.core.external.member_urls import find_own_urls
 from clusters.core.external.settings import ConnectionSettings
@@ -28,7 +29,6 @@ from clusters.core.health.partitions import link_facts
 from clusters.core.health.revisions import UnequalRevisions
 from clusters.core.health.space import get_space_usage
 from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.repair.incidents import repair_command, track_given_up
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine import wiring

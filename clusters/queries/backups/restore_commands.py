@@ -11,6 +11,7 @@ from django.urls import reverse
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.named_snapshot import find_last_before_loss
 from clusters.core.errors import ConflictError
+from clusters.core.external.incidents import is_voter_down, repair_command
 from clusters.core.external.members import member_specs
 from clusters.core.external.snapshots import (
     KUBERNETES,
@@ -21,7 +22,6 @@ from clusters.core.external.snapshots import (
 )
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.repair.incidents import is_voter_down, repair_command
 from clusters.core.repair.manual_steps import ManualStep, Script
 from clusters.core.repair.restore_commands import (
     ManualRestore,

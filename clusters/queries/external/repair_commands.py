@@ -8,13 +8,7 @@ from typing import Any
 
 from clusters.core.backups.choice import Choice, list_newest
 from clusters.core.errors import SpecError, field_error
-from clusters.core.external.members import ExternalMember, member_specs, with_former
-from clusters.core.external.snapshots import OPENSHIFT, recorded_members
-from clusters.core.health.divergence import COMPARE_FIRST
-from clusters.core.health.issue import IssueCode
-from clusters.core.health.status import ClusterState, MemberStatus
-from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.repair.incidents import (
+from clusters.core.external.incidents import (
     Incident,
     IncidentKind,
     damaged_names,
@@ -23,6 +17,12 @@ from clusters.core.repair.incidents import (
     find_incident,
     is_voter_down,
 )
+from clusters.core.external.members import ExternalMember, member_specs, with_former
+from clusters.core.external.snapshots import OPENSHIFT, recorded_members
+from clusters.core.health.divergence import COMPARE_FIRST
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.repair.manual_steps import REPAIR_NOTES, digest
 from clusters.core.repair.procedures import (
     Procedure,

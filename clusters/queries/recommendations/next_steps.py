@@ -14,6 +14,7 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.retention import SAFETY_SECONDS
 from clusters.core.cluster_finding import Severity
 from clusters.core.errors import Problem
+from clusters.core.external.incidents import find_incident
 from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.facts import MemberHealthFacts
 from clusters.core.health.host_verdict import KEEPS_FAILING
@@ -35,7 +36,6 @@ from clusters.core.recommendations.action import (
 )
 from clusters.core.recommendations.cluster import needs_action, recommend_action
 from clusters.core.recommendations.requests import describe_action, describe_fallback
-from clusters.core.repair.incidents import find_incident
 from clusters.core.spec import BY_REGISTRY, Role
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster, Host, Member, Operation, Snapshot

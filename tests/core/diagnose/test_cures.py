@@ -10,8 +10,8 @@ from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.advice.space_risks import judge_compaction
 from clusters.core.diagnose.cures import for_installer, list_cures_once
+from clusters.core.diagnose.option_syntax import describe_options
 from clusters.core.diagnose.report import Report
-from clusters.core.external.option_syntax import describe_options
 from clusters.core.health.space_commands import SpaceCommands, space_commands
 from clusters.core.repair.restore_targets import INSTALLERS, OTHER
 from clusters.core.text import NOTHING
