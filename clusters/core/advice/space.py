@@ -27,6 +27,9 @@ SHORTAGE_LABELS = {
     IssueCode.QUOTA_NEAR.value: say("nearly full"),
     FILLING_FAST: say("filling fast"),
 }
+_MOST_WRITES = 0.5
+# For this long, the key counts from before the writer began still lower their rate.
+_KEY_COUNT_LAG = 120
 _NO_HISTORY = say("Nothing to reclaim: the database holds only current keys.")
 
 
@@ -61,11 +64,21 @@ def judge_space(
 def _with_client(state: Text, facts: SpaceFacts, forecast: Forecast) -> Text:
     is_cause = (facts.is_full or forecast.seconds < math.inf) and forecast.rise.rate
     if is_cause and not facts.has_only_alarm:
-        if forecast.lasting and is_filled_by_keys(facts, forecast):
+        share = _find_new_share(facts, forecast)
+        is_lasting = forecast.lasting and is_filled_by_keys(facts, forecast)
+        if is_lasting or (share or 0) >= _MOST_WRITES:
             return say("{usage}, because a client keeps adding keys.", usage=state)
-        if forecast.rise.keys is not None or facts.analysis.rate:
+        if share is not None:
             return say("{usage}, because a client keeps rewriting keys.", usage=state)
     return say("{action}.", action=state)
+
+
+def _find_new_share(facts: SpaceFacts, forecast: Forecast) -> float | None:
+    """Return the share of the writes that add keys, if it was measured."""
+    rise, sample = forecast.rise, facts.analysis
+    if rise.keys is not None and rise.writes and rise.seconds >= _KEY_COUNT_LAG:
+        return rise.keys / rise.writes
+    return sample.new_key_rate / sample.rate if sample.rate else None
 
 
 def _list_evidence(facts: SpaceFacts, forecast: Forecast) -> Iterator[Text]:

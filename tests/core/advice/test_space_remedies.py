@@ -202,6 +202,26 @@ def test_what_a_compaction_left_is_not_compacted_again():
     assert first_remedy(7000, 8192, rewrites, floor=6999) == ("client", 0, None)
 
 
+@pytest.mark.parametrize(
+    ("rise", "analysis", "blamed"),
+    [
+        (Rise(MB, 960, 1000, 50, 0), SpaceEvidence(), []),
+        (Rise(MB, 960, 1000, 50, 12), SpaceEvidence(), []),
+        (Rise(MB, 700, 1000, 50, 50), SpaceEvidence(new_key_size=100), ["adding"]),
+        (Rise(MB, 700, 1000, 50, 0), SpaceEvidence(), ["rewriting"]),
+    ],
+    ids=["not counted yet", "partly counted", "larger than before", "no new key"],
+)
+def test_only_a_client_that_adds_no_keys_is_said_to_rewrite(rise, analysis, blamed):
+    size = {"size": 100 * MB, "in_use": 100 * MB, "quota": 128 * MB}
+    growth = Growth(last=rise, is_steady=True)
+    facts = SpaceFacts(name="a", now=1000, growth=growth, analysis=analysis, **size)
+
+    text = str(judge_space(facts).text)
+
+    assert [word for word in ("adding", "rewriting") if word in text] == blamed
+
+
 def test_a_burst_shortens_no_retention():
     assert first_remedy(1700, 2048, Rise(MB, 995, 1000)) == ("fix_space", 4096, None)
 
