@@ -15,9 +15,10 @@ from clusters.core.repair import refusals
 from clusters.core.repair.facts import StepKind
 from clusters.core.repair.machine_lines import Machine
 from clusters.core.repair.remote_scripts import MachineScripts, detect_script
+from clusters.core.repair.request import Route
 from clusters.core.repair.restore_targets import INSTALLERS, RestoreTarget
 from clusters.core.text import NOTHING, Text, quote, say
-from clusters.engine.repair.ssh import Shell
+from clusters.engine.repair.shell import Shell
 
 _NEEDS_ETCDUTL = say("A restore needs etcdutl 3.5.10 or later on its PATH. Install it.")
 _ERROR_LINE = re.compile(r"panic|fatal|error| [CE] \| ", re.IGNORECASE)
@@ -76,15 +77,12 @@ class Seen:
 
 
 class RemoteMachine(Closing):
-    """Call `connect` and `identify` first. Calls raise PanelError, which names it.
+    """Call `connect` and `identify` first. Calls raise PanelError, which names it."""
 
-    `label` is the member that the user expects there, or empty.
-    """
-
-    def __init__(self, label: str, destination: str) -> None:
-        self.name, self.shell = label or destination, Shell(destination)
+    def __init__(self, route: Route) -> None:
+        self.name, self.shell = route.member or route.host, Shell(route)
         self.seen, self.installer = Seen({}), INSTALLERS["other"]
-        self._label = label
+        self._label, self._host = route.member, route.host
         self._scripts: MachineScripts | None = None
         self._copy: tuple[str, OpenCopy] | None = None
 
@@ -108,9 +106,7 @@ class RemoteMachine(Closing):
         """Take the member's own name, which must be the expected one."""
         self.look()
         if self._label not in {"", self.seen["name"], self.seen["member_id"]}:
-            raise refusals.other_member(
-                self._label, self.shell.destination, self.seen["name"]
-            )
+            raise refusals.other_member(self._label, self._host, self.seen["name"])
         self.name = self.seen["name"]
 
     def look(self) -> None:
@@ -201,7 +197,8 @@ class RemoteMachine(Closing):
             advice = error.advice
             if isinstance(error, Unavailable):
                 advice = say(
-                    "Run this again when it can be reached, or correct its --ssh. Only "
-                    "if it is gone for good, name the member with --lost instead."
+                    "Run this again when it can be reached, or correct its --ssh or "
+                    "--shell. Only if it is gone for good, name the member with --lost "
+                    "instead."
                 )
             raise type(error)(text, code=error.code, advice=advice) from error

@@ -24,9 +24,9 @@ def open_session(request: RepairRequest, progress: StageProgress) -> Iterator[Ob
             for path in request.snapshots
         }
         machines = []
-        # One at a time, because ssh may ask for a password or about a host key.
-        for label, destination in request.destinations:
-            machine = stack.enter_context(RemoteMachine(label, destination))
+        # One at a time, because a login may ask for a password or about a host key.
+        for route in request.routes:
+            machine = stack.enter_context(RemoteMachine(route))
             machine.connect(request.installer, request.data_dir)
             machines.append(machine)
         with ThreadPoolExecutor(max(len(machines), 1)) as threads:

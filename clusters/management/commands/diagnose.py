@@ -68,6 +68,8 @@ class Command(StandaloneCommand):
             action="store_true",
             help=_("also find what takes space, and compare the members' hashes"),
         )
+        # This abbreviation worked before there was --apply-wal.
+        parser.add_argument("--a", dest="analyze", action="store_true", help=SUPPRESS)
         parser.add_argument(
             "--compare",
             action="store_true",

@@ -1,4 +1,4 @@
-"""Repair a cluster over SSH, without a panel."""
+"""Repair a cluster on its machines, without a panel."""
 
 from argparse import SUPPRESS, Namespace
 from collections.abc import Iterable
@@ -32,10 +32,11 @@ if TYPE_CHECKING:
 class Command(StandaloneCommand):
     """Looks, shows its plan, asks once, and then runs the steps."""
 
-    help = gettext_noop("Repair any etcd cluster over SSH. Needs no panel.")
+    help = gettext_noop("Repair any etcd cluster on its machines. Needs no panel.")
     examples = (
         "--endpoints 192.0.2.1:2379 --cluster --ssh m3=192.0.2.3",
         "--cluster --ssh m1=192.0.2.1 --lost m2 --lost m3 --dry-run",
+        "--cluster --local m1 --shell 'm2=tsh ssh root@node2' --lost m3",
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -45,6 +46,10 @@ class Command(StandaloneCommand):
             "--ssh": (
                 "MEMBER=DESTINATION",
                 _("a machine that is left or new, as ssh takes it; repeatable"),
+            ),
+            "--shell": (
+                "MEMBER=COMMAND",
+                _("the same, by a command that gives a shell on standard input"),
             ),
             "--lost": ("MEMBER", _("a member whose machine is gone; repeatable")),
             "--snapshot": ("FILE", _("a snapshot to compare, and perhaps to restore")),
@@ -57,6 +62,17 @@ class Command(StandaloneCommand):
             parser.add_argument(
                 flag, action="append", default=[], metavar=metavar, help=text
             )
+        parser.add_argument(
+            "--local",
+            action="append",
+            nargs="?",
+            const="",
+            default=[],
+            metavar="MEMBER",
+            help=_(
+                "this machine is one of them; needs root, or sudo without a password"
+            ),
+        )
         parser.add_argument(
             "--keep",
             default="",
@@ -71,6 +87,8 @@ class Command(StandaloneCommand):
             metavar="ID",
             help=_("the cluster's ID, instead of the question"),
         )
+        # These abbreviations worked before there was --local.
+        parser.add_argument("--l", "--lo", dest="lost", action="append", help=SUPPRESS)
         parser.add_argument("files", nargs="*", help=SUPPRESS)
         # It always compares the members' hashes.
         parser.add_argument("--analyze", action="store_true", help=SUPPRESS)
@@ -93,7 +111,7 @@ class Command(StandaloneCommand):
                 open_session(asked, self._show_stage) as observer,
             ):
                 self._repair(observer, asked.choices)
-        except BackendError as error:  # it can quote ssh, a script or etcd's log
+        except BackendError as error:  # it can quote a login, a script or etcd's log
             hide = hide_strings if args.redact else lambda text: text
             hidden = PanelError(
                 hide(error.text), code=error.code, advice=hide(error.advice)
@@ -111,21 +129,20 @@ class Command(StandaloneCommand):
 
     def _read_request(self) -> request.RepairRequest:
         args = self._args
-        destinations = request.parse_destinations(args.ssh)
+        routes = request.parse_routes(args.ssh, args.shell, args.local)
         snapshots = tuple(dict.fromkeys((*args.snapshot, *args.files)))
         request.require_few_files(snapshots, "snapshot")
         RestoreTarget.parse(args.installer, args.data_dir)
-        self._redactor.add("member", [*(name for name, _ in destinations), *args.lost])
-        self._redactor.add(
-            "host", (host.rpartition("@")[2] for _, host in destinations)
-        )
+        self._redactor.add("member", [*(one.member for one in routes), *args.lost])
+        hosts = (one.host.rpartition("@")[2] for one in routes if one.is_ssh)
+        self._redactor.add("host", hosts)
         tls_files = find_tls_files(args, self.terminal.etcdctl_variables())
         self._redactor.add("file", (*snapshots, *tls_files.values()))
         return request.RepairRequest(
             settings=self.read_settings(args)[0],
             seconds=args.command_timeout,
             with_advertised=args.cluster,
-            destinations=destinations,
+            routes=routes,
             snapshots=snapshots,
             installer=args.installer,
             data_dir=args.data_dir,

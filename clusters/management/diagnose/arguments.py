@@ -30,6 +30,7 @@ _FLAG_OF_FIELD = {field: spellings[0] for field, spellings in flags.FLAGS.items(
     "server_name": "--server-name",
     "data_dir": "--data-dir",
     "apply-wal": "--apply-wal",
+    "shell": "--shell",
     **{
         name: f"--{name}"
         for name in ("installer", "member", "keep", "ssh", "snapshot", "give-up")

@@ -18,7 +18,7 @@ class Operator:
 
     def __init__(self, etcd, machines, folder):
         self.etcd, self.folder, self.acknowledged = etcd, folder, set()
-        self._temporary = machines.folder  # a killed command leaves its SSH sockets
+        self._temporary = machines.folder
         (folder / "config").write_text(
             f"IdentityFile {machines.key_file}\nUserKnownHostsFile {folder}/hosts\n"
             "StrictHostKeyChecking accept-new\nBatchMode yes\n"
