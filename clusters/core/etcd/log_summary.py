@@ -42,6 +42,6 @@ def has_own_writes(
             return unlisted.last_write >= fork
         if unlisted.member_id in unlisted.removed:
             return False
-        if unlisted.member_id in other.removed and not unlisted.has_earlier_segments:
-            return False
+        if unlisted.member_id in other.removed:
+            return None if unlisted.has_earlier_segments else False
     return True if 0 < committed < unlisted.last_write else None

@@ -15,7 +15,7 @@ REMOVED = LogSummary(member_id=2, cluster_id=9, last_write=40)
     [
         ({}, False),
         ({"has_earlier_segments": True}, None),
-        ({"has_earlier_segments": True, "last_write": 70}, True),
+        ({"has_earlier_segments": True, "last_write": 70}, None),
         ({"has_earlier_segments": True, "removed": frozenset({2})}, False),
     ],
 )
