@@ -140,6 +140,13 @@ def read_alarms(database: Database) -> set[str]:
     return {name for kind, name in _ALARMS.items() if kind in kinds}
 
 
+def has_users(database: Database) -> bool:
+    """Return whether it has any user or role."""
+    buckets = database.buckets()
+    found = (buckets[name] for name in (b"authUsers", b"authRoles") if name in buckets)
+    return any(leaf.count for bucket in found for leaf in database.leaves(bucket))
+
+
 def read_scheduled_compaction(database: Database) -> int:
     """Return the revision of the last compaction, which etcd finishes as it starts."""
     meta = _read_bucket(database, database.buckets(), b"meta")
@@ -159,18 +166,12 @@ def read_applied_state(database: Database) -> AppliedState:
         leaves = database.leaves(buckets[name]) if name in buckets else ()
         return frozenset(int(e[0], 16) for one in leaves for e in database.entries(one))
 
-    members = read_members(database)
-    voters = [one for one in members if one.name or not one.is_learner]
-    unstarted = [one for one in voters if not one.name]
-    if 2 * len(unstarted) < len(voters):
-        unstarted = []
     return AppliedState(
         index=_read_int(meta, b"consistent_index"),
         version=tuple(map(int, version.split(".")[:-1])),
         members=read_ids(b"members"),
         removed=read_ids(b"members_removed"),
-        peer_urls=tuple(url for one in members for url in one.peer_urls),
-        unstarted=tuple(url for one in unstarted for url in one.peer_urls),
+        listed=read_members(database),
     )
 
 
@@ -184,6 +185,7 @@ def read_members(database: Database) -> tuple[ExternalMember, ...]:
                 id=f"{int(key, 16):x}",
                 name=name,
                 peer_urls=tuple(_PEER_URL.findall(str(stored.get("peerURLs")))),
+                client_urls=tuple(_PEER_URL.findall(str(stored.get("clientURLs")))),
                 is_learner=bool(stored.get("isLearner")),
             )
         )

@@ -1,6 +1,7 @@
 """Open members' data and snapshots, and compare them. The files are only read."""
 
 import hashlib
+import math
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -14,9 +15,9 @@ from typing import BinaryIO
 from clusters.backups.bbolt import DamagedDatabaseError, Database, Meta, map_file
 from clusters.backups.checksum import TRAILER_BYTES, Checksum
 from clusters.backups.contents import (
+    has_users,
     read_alarms,
     read_applied_state,
-    read_members,
     read_scheduled_compaction,
     summarize,
 )
@@ -30,6 +31,7 @@ from clusters.backups.database_file import (
 from clusters.backups.database_search import find_database
 from clusters.backups.file_types import SNIFF_BYTES, detect_archive_format
 from clusters.backups.key_history import KeyHistory, compare_histories
+from clusters.backups.lost_writes import count_loss
 from clusters.backups.private_copy import PrivateCopy
 from clusters.backups.unpacking import Unpacker
 from clusters.core.closing import Closing
@@ -42,6 +44,8 @@ from clusters.core.repair.copies import (
     Comparison,
     DataCopy,
     Difference,
+    Loss,
+    Relation,
 )
 from clusters.core.repair.fingerprints import ComparedFiles
 from clusters.core.text import NOTHING, Text, quote, say
@@ -59,6 +63,7 @@ class OpenCopy(Closing):
 
     The summary has its fingerprint after `verify`, and its keys after a comparison.
     `commit` is what a script needs in order to apply the WAL, if it has unread writes.
+    `origin` is the file from which its cluster was restored.
     """
 
     def __init__(
@@ -67,22 +72,27 @@ class OpenCopy(Closing):
         self.file, self.has_wal, self.commit = file, files is not None, ""
         self.is_unpacked = bool(sha256)
         self.data = DataCopy(fingerprint=sha256[:FINGERPRINT_LENGTH])
-        self.compacted, self.lineage = 0, frozenset[int]()
+        self.compacted, self.term, self.lineage = 0, 0, frozenset[int]()
+        self.origin: OpenCopy | None = None
         self.meta = read_newest_meta(file)
         self._is_verified = False
         applied = None
         with self.reading() as database:
-            if database:
+            if database and _is_stub(database, files):
+                self.data = replace(self.data, keys=0, is_stub=True, can_start=False)
+            elif database:
                 contents, applied = summarize(database, 0), read_applied_state(database)
                 scheduled = read_scheduled_compaction(database)
                 self.compacted = max(contents.compact_revision, scheduled)
                 self.lineage = applied.members | applied.removed
+                self.term = contents.raft_term
                 self.data = replace(
                     self.data,
                     revision=contents.revision,
                     size=len(database.data),
                     version=applied.version,
-                    members=read_members(database),
+                    members=applied.listed,
+                    has_users=has_users(database),
                     alarms=frozenset((kind, "") for kind in read_alarms(database)),
                 )
         if files:
@@ -159,6 +169,12 @@ class OpenCopy(Closing):
         self.commit = ""
 
 
+def _is_stub(database: Database, files: RaftFiles | None) -> bool:
+    """etcd creates the WAL before it prepares the database for keys."""
+    is_alone = files is not None and not (files.segments or files.snaps)
+    return is_alone and b"key" not in database.buckets()
+
+
 def open_path(path: Path, progress: StageProgress) -> OpenCopy:
     """Open a file, which may be packed, or the one in a folder; raise PanelError."""
     with _naming_path(path), ExitStack() as stack:
@@ -233,9 +249,18 @@ def compare_copies(copies: Sequence[OpenCopy], progress: StageProgress) -> Compa
         distinct = {
             one.data.fingerprint: one for one in histories if one.data.is_readable
         }
-        ordered = sorted(distinct.values(), key=lambda one: -one.data.revision)
+        ordered = sorted(
+            distinct.values(), key=lambda one: (-one.data.revision, -one.data.content)
+        )
         pairs = combinations(ordered, 2)
-        return Comparison(tuple(_compare(*pair, histories) for pair in pairs))
+        found = Comparison(tuple(_compare(*pair, histories) for pair in pairs))
+        readable = {one: h for one, h in histories.items() if one.data.is_readable}
+        for one, history in readable.items():
+            history.origin = readable.get(one.origin) if one.origin else None
+        losses = {
+            one.data.fingerprint: _count_loss(one, found, readable) for one in ordered
+        }
+        return replace(found, losses=losses)
 
 
 def compare_paths(paths: Sequence[str], progress: StageProgress) -> ComparedFiles:
@@ -269,7 +294,7 @@ def _scan(
 ) -> KeyHistory | None:
     history = KeyHistory(copy.file.fileno(), copy.data.revision, copy.compacted, spill)
     with copy.reading() as database:
-        if database:
+        if database and not copy.data.is_stub:
             history.scan(database, cuts, progress)
             copy.data = replace(copy.data, keys=history.count_keys())
     return history if copy.data.is_readable else None
@@ -278,11 +303,11 @@ def _scan(
 def _compare(
     newer: OpenCopy, older: OpenCopy, histories: dict[OpenCopy, KeyHistory]
 ) -> Difference:
-    # A restore gives every member a new ID, and forgets the removed ones.
-    is_restored = bool(newer.lineage) and newer.lineage.isdisjoint(older.lineage)
     found = compare_histories(
-        histories[newer], histories[older], trusts_rewrites=not is_restored
+        histories[newer], histories[older], trusts_rewrites=not _is_apart(newer, older)
     )
+    if found.relation is Relation.EQUAL and newer.data.content > older.data.content:
+        found.relation = Relation.CONTAINS
     first, second = newer.data.fingerprint, older.data.fingerprint
     return Difference(
         newer=first,
@@ -292,12 +317,49 @@ def _compare(
         only_older=found.only_older,
         differing=found.differing,
         unconfirmed=found.unconfirmed,
+        is_own_history=_has_run_in(newer, older)
+        and found.unconfirmed < (older.data.keys or 0),
         examples={
             first: tuple(sorted(found.newer_keys)),
             second: tuple(sorted(found.older_keys)),
             DIFFERING: tuple(sorted(found.differing_keys)),
         },
     )
+
+
+def _is_apart(newer: OpenCopy, older: OpenCopy) -> bool:
+    """A restore gives every member a new ID, and forgets the removed ones."""
+    ids = {newer.data.cluster_id, older.data.cluster_id} - {""}
+    return len(ids) > 1 or bool(
+        newer.lineage and newer.lineage.isdisjoint(older.lineage)
+    )
+
+
+def _has_run_in(newer: OpenCopy, older: OpenCopy) -> bool:
+    """Members that restart empty have the same IDs, but not the others' client URLs."""
+    new, old = newer.data, older.data
+    term = new.position[0] if new.position else newer.term or math.inf
+    return (
+        new.cluster_id == old.cluster_id
+        and any(one.id == old.member_id and one.client_urls for one in new.members)
+        and bool(old.position and old.position[0] <= term)
+    )
+
+
+def _count_loss(
+    kept: OpenCopy, comparison: Comparison, histories: dict[OpenCopy, KeyHistory]
+) -> Loss:
+    """A restored file is no member's data, so nobody gives it up."""
+    data = replace(
+        kept.data, origin=kept.origin.data.fingerprint if kept.origin else ""
+    )
+    origins = {one.origin for one in histories}
+    others = [
+        history
+        for one, history in histories.items()
+        if one not in origins and not comparison.contains(data, one.data)
+    ]
+    return count_loss(histories[kept], others)
 
 
 @contextmanager

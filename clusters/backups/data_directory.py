@@ -36,6 +36,7 @@ class RaftFileReader:
 
     def __init__(self) -> None:
         self._snaps = defaultdict[PurePath, dict[str, SnapshotId | None]](dict)
+        self._members = defaultdict[PurePath, dict[SnapshotId, frozenset[int]]](dict)
         self._received = defaultdict[PurePath, set[int]](set)
         self._segments = dict[PurePath, dict[str, Segment]]()
         self.has_database = False
@@ -56,7 +57,9 @@ class RaftFileReader:
             if wal.SEGMENT.fullmatch(path.name):
                 segments[path.name] = summarize_segment(path.name, content)
         elif path.suffix == ".snap":
-            self._snaps[path.parent][path.name] = read_snap_file(content)
+            found = read_snap_file(content)
+            self._snaps[path.parent][path.name] = found[0] if found else None
+            self._members[path.parent].update([found] if found else [])
         elif received := _RECEIVED.fullmatch(path.name):
             self._received[path.parent].add(int(received[1], 16))
 
@@ -72,6 +75,7 @@ class RaftFileReader:
         )
         return RaftFiles(
             snaps=self._snaps[folder],
+            snap_members=self._members[folder],
             received=frozenset(self._received[folder]),
             segments=None if found is None else tuple(found[n] for n in sorted(found)),
         )

@@ -16,17 +16,27 @@ from clusters.backups.bbolt import DamagedDatabaseError, Database
 from clusters.backups.contents import iter_revisions, read_length_prefixed
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.protobuf import decode_varint
-from clusters.core.repair.copies import Relation
+from clusters.core.repair.copies import EXAMPLES, Relation
 
 _PARTS = 256
 _REVISIONS_PER_CHUNK = 100_000
-_EXAMPLES, _EXAMPLE_BYTES = 3, 60
+_EXAMPLE_BYTES = 60
 _NUMBER = rb"[\x80-\xff]{0,9}[\0-\x7f]"
 # The create revision and the version, which follow the key of a KeyValue
 _NUMBERS = re.compile(rb"\x10(%s)\x18%s\x20(%s)" % ((_NUMBER,) * 3))
 
 # By the hash of a key: the hash of its KeyValue or 0 if it is deleted, or its offset
 _Table = dict[int, int]
+# The hash of a key, and the fields of a Write
+_COLUMNS = 4
+
+
+class Write(NamedTuple):
+    """The hash of a KeyValue or 0 for a delete, its offset, and its revision."""
+
+    digest: int
+    place: int
+    revision: int
 
 
 class _Chunk(NamedTuple):
@@ -39,7 +49,8 @@ class _Chunk(NamedTuple):
 class KeyHistory:
     """The keys of one database. `scan` raises DamagedDatabaseError or OSError.
 
-    `compacted` is the oldest revision whose state it still has.
+    `compacted` is the oldest revision whose state it still has. `origin` is the file
+    from which it was restored, if that is known.
     """
 
     def __init__(
@@ -48,33 +59,35 @@ class KeyHistory:
         self.revision, self.compacted = revision, compacted
         self._file, self._spill = file, spill
         self._chunks: list[_Chunk] = []
+        self.parts, self._restored_at = range(_PARTS), 0
+        self.origin: KeyHistory | None = None
 
     def scan(
         self, database: Database, cuts: Iterable[int], progress: Callable[[float], None]
     ) -> None:
         """Index the keys, so that their state can be read at each of the `cuts`."""
         data, limits = database.data, [(cut + 1).to_bytes(8) for cut in sorted(cuts)]
-        digests: list[_Table] = [{} for _ in range(_PARTS)]
-        places: list[_Table] = [{} for _ in range(_PARTS)]
+        parts = [array("q") for _ in self.parts]
         first, room, limit = 0, 0, b""
         for revision, key, is_put, start, end in iter_revisions(
             database, database.buckets()[b"key"]
         ):
+            number = int.from_bytes(revision[:8], signed=True)
             if not room or revision >= limit:
-                self._write(first, digests, places)
-                first, room = int.from_bytes(revision[:8]), _REVISIONS_PER_CHUNK
+                self._write(first, parts)
+                first, room = number, _REVISIONS_PER_CHUNK
                 limit = next((one for one in limits if one > revision), b"\xff")
                 progress(min(database.bytes_walked / len(data), 1))
             room -= 1
             if key:
-                name = hash(key)
-                part = name % _PARTS
-                digests[part][name] = hash(data[start:end]) if is_put else 0
-                places[part][name] = start
-        self._write(first, digests, places)
+                name, digest = hash(key), hash(data[start:end]) if is_put else 0
+                parts[name % _PARTS].extend((name, digest, start, number))
+            else:
+                self._restored_at = number
+        self._write(first, parts)
 
     def count_keys(self) -> int:
-        return sum(len(_live(self.read(part))) for part in range(_PARTS))
+        return sum(len(_live(self.read(part))) for part in self.parts)
 
     def read(self, part: int, after: int = 0, until: int | None = None) -> _Table:
         """Return the last change of each key of a part, between two cuts."""
@@ -84,6 +97,28 @@ class KeyHistory:
 
     def read_places(self, part: int) -> _Table:
         return self._merge(self._chunks, part, 2)
+
+    def read_writes(self, part: int) -> tuple[dict[int, Write], set[tuple[int, ...]]]:
+        """Return each key's last write, and the key, digest and revision of all."""
+        before, known = self.origin.read_writes(part) if self.origin else ({}, set())
+        # A key of the restored file that has no record here has been deleted.
+        last = {
+            name: Write(0, 0, self.compacted if one.digest else one.revision)
+            for name, one in before.items()
+        }
+        for numbers in self._iter_numbers(self._chunks, part):
+            names, digests, places, revisions = (
+                numbers[column::_COLUMNS] for column in range(_COLUMNS)
+            )
+            last.update(zip(names, map(Write, digests, places, revisions), strict=True))
+            known.update(zip(names, digests, revisions, strict=True))
+        return last, known
+
+    def may_have_forgotten(self, revision: int) -> bool:
+        """Return whether a compaction can have removed a write of that revision."""
+        if self.origin and revision <= self._restored_at:
+            return self.origin.may_have_forgotten(revision)
+        return revision <= self.compacted
 
     def read_key(self, place: int) -> str:
         head = os.pread(self._file, _EXAMPLE_BYTES + 6, place)
@@ -98,26 +133,27 @@ class KeyHistory:
             return decode_varint(found[1]), decode_varint(found[2])
         raise DamagedDatabaseError
 
-    def _write(self, first: int, digests: list[_Table], places: list[_Table]) -> None:
+    def _write(self, first: int, parts: "list[array[int]]") -> None:
         offsets = array("q", [self._spill.tell()])
-        for names, starts in zip(digests, places, strict=True):
-            self._spill.write(array("q", [*names, *names.values(), *starts.values()]))
-            offsets.append(offsets[-1] + 3 * offsets.itemsize * len(names))
-            names.clear()
-            starts.clear()
+        for numbers in parts:
+            offsets.append(offsets[-1] + self._spill.write(numbers))
+            del numbers[:]
         self._spill.flush()
         self._chunks.append(_Chunk(first, offsets))
 
     def _merge(self, chunks: Iterable[_Chunk], part: int, column: int) -> _Table:
         table: _Table = {}
+        for one in self._iter_numbers(chunks, part):
+            table.update(zip(one[::_COLUMNS], one[column::_COLUMNS], strict=True))
+        return table
+
+    def _iter_numbers(
+        self, chunks: Iterable[_Chunk], part: int
+    ) -> "Iterator[array[int]]":
         for chunk in chunks:
             start, end = chunk.offsets[part : part + 2]
             if start < end:
-                numbers = array("q", os.pread(self._spill.fileno(), end - start, start))
-                count = len(numbers) // 3
-                values = numbers[column * count : (column + 1) * count]
-                table.update(zip(numbers[:count], values, strict=True))
-        return table
+                yield array("q", os.pread(self._spill.fileno(), end - start, start))
 
 
 @dataclass(kw_only=True, slots=True)
@@ -184,9 +220,9 @@ def _count(found: KeyDifference, part: int, *sides: tuple[KeyHistory, _Table]) -
         (sides[1], only[1], found.older_keys),
         (sides[1], differing, found.differing_keys),
     ):
-        if names and len(keys) < _EXAMPLES:
+        if names and len(keys) < EXAMPLES:
             places = history.read_places(part)
-            some = [*names][: _EXAMPLES - len(keys)]
+            some = [*names][: EXAMPLES - len(keys)]
             keys.extend(history.read_key(places[name]) for name in some)
 
 

@@ -13,7 +13,13 @@ from typing import IO
 
 import google_crc32c
 
-from clusters.core.diagnose.raft_files import Ending, HardState, Segment, SnapshotId
+from clusters.core.diagnose.raft_files import (
+    Ending,
+    HardState,
+    MemberChange,
+    Segment,
+    SnapshotId,
+)
 from clusters.core.protobuf import decode_varint, is_message, iter_fields
 from clusters.etcd import wal
 
@@ -31,6 +37,8 @@ _ENTRY = re.compile(
     % (_TERM, _NUMBER, _NUMBER, _NUMBER)
 )
 _STATE = re.compile(rb"\x08%s(?:\x10%s)?(?:\x18%s)?" % (_TERM, _NUMBER, _NUMBER))
+# The beginning of an entry that has a ConfChange, and the type of a removal
+_CONF_CHANGE, _REMOVE_NODE = b"\x08\x01", 1
 _SNAPSHOT = {1: int, 2: int, 3: bytes}
 # The kind of an entry or a state, after the high bytes of its frame's length
 _FRAME = re.compile(rb"\x08(?<=\0\0\0[\0\x81-\x87]\x08)([\x02\x03])\x10")
@@ -47,6 +55,7 @@ class _Contents:
         self.snapshots: list[SnapshotId] = []
         self.state = self.term = b""
         self.last_write = 0
+        self.changes: list[MemberChange] = []
 
     def add(self, kind: int, data: bytes) -> None:
         if kind == wal.ENTRY and (entry := _ENTRY.match(data)):
@@ -57,6 +66,10 @@ class _Contents:
                 self.runs[-1][1] = index
             else:
                 self.runs.append([index, index])
+                self.changes = [one for one in self.changes if one.entry < index]
+            if data.startswith(_CONF_CHANGE):
+                _, change, member = wal.read_numbers(_read_message(data, 4))
+                self.changes.append(MemberChange(index, member, change == _REMOVE_NODE))
         elif kind == wal.STATE and _STATE.fullmatch(data):
             self.state = data
         elif kind == wal.SNAPSHOT and is_message(data, _SNAPSHOT):
@@ -94,6 +107,7 @@ def summarize_segment(name: str, file: IO[bytes]) -> Segment:
         ending=ending,
         last_term=decode_varint(contents.term),
         last_write=contents.last_write,
+        changes=tuple(contents.changes),
     )
 
 
@@ -106,8 +120,8 @@ def format_commit(segments: Sequence[Segment]) -> str:
     return f"{segments[-1].offset}:{base64.b64encode(record).decode()}"
 
 
-def read_snap_file(file: IO[bytes]) -> SnapshotId | None:
-    """Return the snapshot that a `.snap` file holds, or None if it is invalid."""
+def read_snap_file(file: IO[bytes]) -> tuple[SnapshotId, frozenset[int]] | None:
+    """Return its snapshot and the members' IDs, or None if the file is invalid."""
     first = file.read(_CHUNK_BYTES)
     if (head := _SNAP_HEAD.match(first)) is None:
         return None
@@ -118,11 +132,17 @@ def read_snap_file(file: IO[bytes]) -> SnapshotId | None:
     if (crc, size) != (decode_varint(head[1]), decode_varint(head[2])):
         return None
     after_store = size - len(head[3]) - decode_varint(head[4] or b"")
-    metadata = dict(iter_fields(tail[len(tail) - after_store :])).get(2)
-    if not isinstance(metadata, bytes):
+    if not (metadata := _read_message(tail[len(tail) - after_store :], 2)):
         return None
     _, index, term = wal.read_numbers(metadata)
-    return SnapshotId(term, index)
+    state = iter_fields(_read_message(metadata, 1))  # the voters, and the learners
+    members = (one for field, one in state if field in {1, 2} and isinstance(one, int))
+    return SnapshotId(term, index), frozenset(members)
+
+
+def _read_message(data: bytes, field: int) -> bytes:
+    found = dict(iter_fields(data)).get(field)
+    return found if isinstance(found, bytes) else b""
 
 
 def _read_ending(records: wal.Records, rest: IO[bytes]) -> Ending:

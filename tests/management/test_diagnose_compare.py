@@ -121,7 +121,7 @@ def test_each_option_gives_every_file_a_role():
     paths = [write(*one) for one in histories.items()]
     _, report = compare(*paths, shutil.copy("m1.data", "m5"))
     best, *others = report["options"]
-    assert (best["keep"], best["gives_up"], len(others)) == ("m1.data", ["m4"], 3)
+    assert (best["keep"], best["gives_up"], len(others)) == ("m1.data", ["m4"], 2)
     assert list_roles(best) == ["m1:keep", "m2:older", "m3:stale", "m4:drop", "m5:keep"]
     digest = hashlib.sha256(Path("m4").read_bytes()).hexdigest()
     assert f"m4:drop:3:{digest[:12]}" in best["command"]
@@ -131,7 +131,7 @@ def test_the_text_names_the_keys_that_would_be_lost():
     code, out, _ = diagnose(write("one", "a b c"), write("two", "a x"))
     text = " ".join(out.split())
     assert "one and two have diverged. Keys only in one: 2 (b, c)." in text
-    assert "To keep one and GIVE UP what only two has: export FINGERPRINTS=" in text
+    assert "To keep the data of one: - Loses 1 key (x)." in text
     assert code == 5
 
 
@@ -171,7 +171,8 @@ def test_a_damaged_file_must_be_given_up(damage):
     code, report = compare(write("good", "a b"), bad)
     (option,) = report["options"]
     assert (code, list_roles(option)) == (5, ["good:keep", "bad:drop"])
-    assert "The data of bad cannot be read." in option["losses"][0]
+    assert "The data of bad cannot be read." in option["losses"][1]
+    assert option["loss"].startswith("Loses an unknown number of keys")
     assert diagnose(bad, "--compare")[0] == 1
 
 

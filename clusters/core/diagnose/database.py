@@ -20,7 +20,12 @@ from clusters.core.diagnose.cures import list_cures_once
 from clusters.core.diagnose.observation import with_space_commands
 from clusters.core.diagnose.raft_files import AppliedState, RaftFiles
 from clusters.core.diagnose.report import NotChecked, Report
-from clusters.core.diagnose.startup import CHECK_DISK, find_pending, judge_startup
+from clusters.core.diagnose.startup import (
+    CHECK_DISK,
+    find_pending,
+    judge_startup,
+    without_former_members,
+)
 from clusters.core.diagnose.surroundings import (
     Surroundings,
     judge_surroundings,
@@ -164,6 +169,7 @@ def _add_file_checks(report: Report, database: AnalyzedDatabase) -> Report:
     if files and applied:
         own += (faults := list(judge_startup(files, applied)))
         passed += [_RAFT_FILES] * (not faults)
+        applied = without_former_members(files, applied)
     worst = max((one.severity.rank for one in own), default=0)
     if files and applied and applied.unstarted:
         own.append(_describe_unstarted(applied))

@@ -1,8 +1,10 @@
 """What a member's data directory records about its Raft log."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import NamedTuple
+
+from clusters.core.external.members import ExternalMember
 
 
 class SnapshotId(NamedTuple):
@@ -22,6 +24,14 @@ class HardState(NamedTuple):
     term: int = 0
     vote: int = 0
     commit: int = 0
+
+
+class MemberChange(NamedTuple):
+    """An entry that removes a member, or else adds or changes it."""
+
+    entry: int
+    member: int
+    is_removal: bool
 
 
 class Ending(Enum):
@@ -56,6 +66,7 @@ class Segment:
     ending: Ending
     last_term: int = 0
     last_write: int = 0
+    changes: tuple[MemberChange, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -65,13 +76,14 @@ class RaftFiles:
     `snaps` has the content of each `.snap` file by name, or None if it is invalid.
     `received` are the indexes of the `.snap.db` files, and `segments` is None without a
     WAL folder. With `was_wal_removed`, there was one when etcd last ran, to judge by
-    the times of the folders.
+    the times of the folders. `snap_members` has the members' IDs in each snapshot.
     """
 
     snaps: dict[str, SnapshotId | None]
     received: frozenset[int]
     segments: tuple[Segment, ...] | None
     was_wal_removed: bool = False
+    snap_members: dict[SnapshotId, frozenset[int]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -79,12 +91,22 @@ class AppliedState:
     """What a database has applied: its consistent index, and the members' IDs.
 
     `version` is the cluster's major and minor version, or empty if none is recorded.
-    `unstarted` has the peer URLs of voters that never started, if a quorum needs them.
     """
 
     index: int
     version: tuple[int, ...]
     members: frozenset[int]
     removed: frozenset[int]
-    peer_urls: tuple[str, ...] = ()
-    unstarted: tuple[str, ...] = ()
+    listed: tuple[ExternalMember, ...] = ()
+
+    @property
+    def peer_urls(self) -> list[str]:
+        return [url for one in self.listed for url in one.peer_urls]
+
+    @property
+    def unstarted(self) -> list[str]:
+        """The peer URLs of voters that never started, if a quorum needs them."""
+        voters = [one for one in self.listed if one.name or not one.is_learner]
+        unstarted = [one for one in voters if not one.name]
+        is_needed = 2 * len(unstarted) >= len(voters)
+        return [url for one in unstarted for url in one.peer_urls] if is_needed else []

@@ -5,6 +5,7 @@ replays the entries after it. The database must have applied at least that snaps
 Source: https://github.com/etcd-io/etcd, `server/etcdserver/bootstrap.go`.
 """
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise
@@ -14,6 +15,7 @@ from clusters.core.diagnose.raft_files import (
     AppliedState,
     Ending,
     HardState,
+    MemberChange,
     RaftFiles,
     Segment,
     SnapshotId,
@@ -77,6 +79,30 @@ def find_pending(files: RaftFiles, applied: AppliedState) -> int | None:
     """Return the index of the `.snap.db` that will replace the database, if any."""
     index = _choose_snapshot(files, applied).entry
     return index if index > applied.index and index in files.received else None
+
+
+def without_former_members(files: RaftFiles, applied: AppliedState) -> AppliedState:
+    """Keep the members that Raft has: a restore by etcd 3.4 leaves the former ones."""
+    is_authoritative = applied.version >= _MEMBERS_IN_DATABASE
+    if (
+        is_authoritative
+        or not files.segments
+        or any(_iter_fatal_faults(files, applied))
+    ):
+        return applied
+    start, changes = _choose_snapshot(files, applied), list[MemberChange]()
+    for segment in files.segments:
+        replaced = min(segment.runs, default=(math.inf,))[0]
+        changes = [*(one for one in changes if one.entry < replaced), *segment.changes]
+    last = max(applied.index, _find_last_state(files.segments).commit)
+    known = dict.fromkeys(files.snap_members.get(start, ()), True)
+    known |= {
+        c.member: not c.is_removal for c in changes if start.entry < c.entry <= last
+    }
+    members = frozenset(filter(known.get, applied.members))
+    listed = tuple(one for one in applied.listed if int(one.id, 16) in members)
+    # A restored member that has never started lists only the former ones.
+    return replace(applied, members=members, listed=listed) if members else applied
 
 
 def _choose_snapshot(files: RaftFiles, applied: AppliedState) -> SnapshotId:

@@ -4,7 +4,11 @@ from dataclasses import replace
 
 from clusters.core.cluster_finding import Severity
 from clusters.core.diagnose.raft_files import AppliedState, RaftFiles
-from clusters.core.diagnose.startup import find_pending, judge_startup
+from clusters.core.diagnose.startup import (
+    find_pending,
+    judge_startup,
+    without_former_members,
+)
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.repair.copies import DataCopy
 from clusters.core.text import say
@@ -32,7 +36,8 @@ def with_wal_facts(
         return replace(data, can_start=False, damage=say("It is missing."))
     written = max(one.last_write for one in segments)
     unread = max(written, find_pending(files, applied) or 0) - applied.index
-    data = replace(data, unread=max(unread, 0))
+    members = without_former_members(files, applied).listed
+    data = replace(data, unread=max(unread, 0), members=members)
     for fault in judge_startup(files, applied):
         if fault.severity == Severity.CRITICAL:
             damage = fault.cause if fault.code in _HIDES_WRITES else data.damage

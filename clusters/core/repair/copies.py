@@ -1,8 +1,9 @@
 """Copies of a cluster's data, and how their histories relate."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
+from typing import NamedTuple
 
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.external.members import ExternalMember
@@ -10,6 +11,7 @@ from clusters.core.text import NOTHING, Text, say, say_count
 
 FINGERPRINT_LENGTH = 12
 DIFFERING = "differing"
+EXAMPLES = 3
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -19,12 +21,14 @@ class DataCopy:
     `unread` counts the WAL's entries that the database lacks, up to its last write.
     `position` is the term and index of the WAL's last entry. `origin` is the
     fingerprint of the file from which the data was restored. `alarms` has each one's
-    kind and member.
+    kind and member. A stub is what etcd leaves if it fails to start without data.
     """
 
     fingerprint: str
     revision: int = 0
     keys: int | None = None
+    has_users: bool = False
+    is_stub: bool = False
     size: int = 0
     version: tuple[int, ...] = ()
     cluster_id: str = ""
@@ -45,7 +49,12 @@ class DataCopy:
 
     @property
     def is_written(self) -> bool:
-        return self.revision > 1
+        return self.revision > 1 or self.has_users
+
+    @property
+    def content(self) -> int:
+        """2 if keys were written to it, 1 if only users or roles, and otherwise 0."""
+        return 2 if self.revision > 1 else int(self.has_users)
 
     def would_override(self, kept: "DataCopy") -> bool:
         """Return whether Raft could elect it although it lacks writes of `kept`."""
@@ -89,7 +98,8 @@ class Difference:
     The counts are of current keys. `unconfirmed` are those of `older` that `newer`
     neither has nor has rewritten since; they are counted only for CANNOT_TELL.
     `examples` has some of the keys that only one has, by its fingerprint, and some that
-    are DIFFERING.
+    are DIFFERING. With `is_own_history`, `older` is of a member that has run in the
+    history of `newer`, so the unconfirmed keys have been deleted.
     """
 
     newer: str
@@ -99,6 +109,7 @@ class Difference:
     only_older: int = 0
     differing: int = 0
     unconfirmed: int = 0
+    is_own_history: bool = False
     examples: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
 
     def describe(self, newer: str, older: str) -> Text:
@@ -149,8 +160,7 @@ class Difference:
         )
 
     def _list_examples(self, which: str, count: int) -> str:
-        keys = self.examples.get(which, ())
-        return ", ".join(keys + ("…",) * (0 < len(keys) < count))
+        return _format_examples(self.examples.get(which, ()), count)
 
     def _describe_keys(self, name: str, count: int, fingerprint: str) -> Text:
         if not (keys := self._list_examples(fingerprint, count)):
@@ -163,11 +173,58 @@ class Difference:
         )
 
 
+def _format_examples(keys: tuple[str, ...], count: int) -> str:
+    return ", ".join(keys + ("…",) * (0 < len(keys) < count))
+
+
+class LostKeys(NamedTuple):
+    """Unless it is exact, the count is an upper bound."""
+
+    total: int = 0
+    examples: tuple[str, ...] = ()
+    is_exact: bool = True
+
+    def describe(self, amount: Text) -> Text:
+        examples = _format_examples(self.examples, self.total)
+        text = say("{amount} ({examples})", amount=amount, examples=examples)
+        return text if self.is_exact else say("up to {amount}", amount=text)
+
+
+class Loss(NamedTuple):
+    """The keys that go, that miss a later value, and that come back after a delete."""
+
+    keys: LostKeys = LostKeys()
+    values: LostKeys = LostKeys()
+    deletes: LostKeys = LostKeys()
+
+    def describe(self) -> Text:
+        """Return the object of "Loses"."""
+        amounts = (
+            say_count(self.keys.total, "1 key", "{count} keys"),
+            say_count(self.values.total, "1 changed value", "{count} changed values"),
+            say_count(
+                self.deletes.total,
+                "1 delete, whose key comes back",
+                "{count} deletes, whose keys come back",
+            ),
+        )
+        pairs = zip(self, amounts, strict=True)
+        texts = [one.describe(amount) for one, amount in pairs if one.total]
+        text, *others = texts or [say("no key")]
+        for other in others:
+            text = say("{first} and {second}", first=text, second=other)
+        return text
+
+
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """The differences between pairs of readable copies."""
+    """The differences between pairs of readable copies.
+
+    `losses` has, by fingerprint, what keeping one loses of all the others.
+    """
 
     differences: tuple[Difference, ...] = ()
+    losses: Mapping[str, Loss] = field(default_factory=dict)
 
     def find(self, one: str, other: str) -> Difference | None:
         """Return the difference between two fingerprints, if they were compared."""
@@ -182,10 +239,13 @@ class Comparison:
 
     def covers(self, kept: DataCopy, other: DataCopy) -> bool:
         """Return whether `other` can be set aside unasked if `kept` is kept."""
+        return other.is_complete and self.contains(kept, other)
+
+    def contains(self, kept: DataCopy, other: DataCopy) -> bool:
+        """Return whether `kept` has all the writes that were read of `other`."""
         holders = filter(None, (kept.fingerprint, kept.origin))
-        return other.is_complete and (
-            not other.is_written
-            or any(self._holds(one, other.fingerprint) for one in holders)
+        return not other.is_written or any(
+            self._holds(one, other.fingerprint) for one in holders
         )
 
     def _holds(self, kept: str, other: str) -> bool:
@@ -193,16 +253,26 @@ class Comparison:
         if found is None or found.relation is Relation.DIVERGED:
             return False
         is_newer = found.newer == kept or found.relation is Relation.EQUAL
-        return is_newer and not found.unconfirmed
+        return is_newer and (found.is_own_history or not found.unconfirmed)
 
-    def describe_loss(self, names: tuple[str, str], *copies: DataCopy) -> Text:
-        """Say what the second copy holds that the first one, which is kept, lacks."""
-        (kept, other), (kept_name, name) = copies, names
-        found = self.find(kept.fingerprint, other.fingerprint)
-        if found is None or found.relation is Relation.CANNOT_TELL:
-            found = self.find(kept.origin, other.fingerprint) or found
-        compared = NOTHING
-        if found and kept.fingerprint != other.fingerprint:
-            is_newer = found.newer == other.fingerprint
-            compared = found.describe(*(name, kept_name) if is_newer else names)
-        return join_sentences(compared, other.describe_doubt(name))
+    def count_loss(self, kept: DataCopy, others: Iterable[DataCopy]) -> dict[str, int]:
+        """Return the numbers of `describe_loss`, for programs."""
+        loss = self.losses.get(kept.fingerprint, Loss())
+        return {kind: one.total for kind, one in loss._asdict().items()} | {
+            "is_exact": all(one.is_exact for one in loss),
+            "is_complete": all(one.is_complete for one in others),
+        }
+
+    def describe_loss(
+        self, kept: DataCopy, given_up: Mapping[str, DataCopy]
+    ) -> list[Text]:
+        """Say what keeping it loses, and then why any data, by name, was not read."""
+        loss = self.losses.get(kept.fingerprint, Loss()).describe()
+        doubts = (one.describe_doubt(name) for name, one in given_up.items())
+        if not (reasons := list(filter(None, doubts))):
+            return [say("Loses {loss}.", loss=loss)]
+        text = say(
+            "Loses an unknown number of keys, and of the data that was read {loss}.",
+            loss=loss,
+        )
+        return [text, *reasons]

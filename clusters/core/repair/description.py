@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from clusters.core.alerts.conditions import join_sentences
 from clusters.core.repair import manual_steps
+from clusters.core.repair.copies import DataCopy
 from clusters.core.repair.facts import (
     Facts,
     MachineFacts,
@@ -51,22 +52,14 @@ def describe_step(step: Step, plan: Plan, facts: Facts) -> Text:
 
 
 def describe_kept(plan: Plan, facts: Facts) -> Text:
-    if not plan.steps:
+    if not (plan.steps or plan.losses):
         return say("These machines need no repair.")
     kept = say(
         "Keeps the data of {name}, at revision {revision}.",
         name=plan.kept.name,
         revision=str(plan.kept.data.revision),
     )
-    if any(describe_losses(plan, facts)):
-        return join_sentences(kept, say("You give up:"))
-    if plan.names(StepKind.RESTORE):
-        text = say(
-            "It contains all the keys that were found. Writes that only the "
-            "lost members had are lost, even if they were acknowledged."
-        )
-        return join_sentences(kept, text)
-    return join_sentences(kept, say("It contains all the keys that were found."))
+    return join_sentences(describe_losses(plan, facts)[0], kept)
 
 
 def list_warnings(
@@ -80,6 +73,7 @@ def list_warnings(
             "The database has been full. Writes may fail until you free space, as "
             "etcdpanel diagnose shows."
         )
+    yield from _list_assumed_deletes(plan.kept.data.fingerprint, facts)
     if not plan.names(StepKind.RESTORE):
         if plan.steps and any(one.is_static_pod for one in installers):
             yield say("While etcd is stopped on a machine, so is its API server.")
@@ -93,6 +87,18 @@ def list_warnings(
             yield manual_steps.V2_NOTE
 
 
+def _list_assumed_deletes(kept: str, facts: Facts) -> Iterator[Text]:
+    for one in facts.machines:
+        found = one.data and facts.comparison.find(kept, one.data.fingerprint)
+        if found and found.newer == kept and found.is_own_history and found.unconfirmed:
+            yield say(
+                "Keys that only {name} still has count as deleted, because it has run "
+                "in this cluster: {count}. A compaction has removed the deletes.",
+                name=one.name,
+                count=found.unconfirmed,
+            )
+
+
 def list_next_steps(
     plan: Plan, facts: Facts, lost: Iterable[str], installers: Sequence[Installer]
 ) -> Iterator[Text]:
@@ -104,10 +110,16 @@ def list_next_steps(
     is_resumed = plan.kept.data.origin and (gone or voters < len(facts.machines))
     if plan.names(StepKind.RESTORE) or is_resumed:
         is_kubernetes = any(one.is_kubernetes for one in installers)
-        yield join_sentences(
-            say("The cluster has a new ID. Accept it in any panel that watches it."),
-            manual_steps.describe_clients(is_kubernetes=is_kubernetes),
+        text = (
+            say("The cluster has a new ID. Accept it in any panel that watches it.")
+            if plan.names(StepKind.RESTORE)
+            else say(
+                "An earlier run has restored this cluster. If you have not done so "
+                "since, accept its ID in any panel that watches it."
+            )
         )
+        clients = manual_steps.describe_clients(is_kubernetes=is_kubernetes)
+        yield join_sentences(text, clients)
         if names := (missing if plan.names(StepKind.RESTORE) else gone):
             yield say(
                 "Keep etcd off on {names}: old members could form a second cluster. To "
@@ -160,30 +172,32 @@ def format_origin(plan: Plan, facts: Facts) -> str:
     )
 
 
-def describe_losses(plan: Plan, facts: Facts) -> Iterator[Text]:
-    """Yield what each given-up machine, and each file that is not kept, alone holds."""
-    kept, comparison = plan.kept, facts.comparison
-    groups: dict[tuple[str, State], list[MachineFacts]] = {}
-    for one in plan.losses:
-        key = (one.data.fingerprint if one.data else "", one.state)
-        groups.setdefault(key, []).append(one)
-    for machines in groups.values():
-        first, names = machines[0], ", ".join(one.name for one in machines)
-        texts = []
-        if first.data and not comparison.covers(kept.data, first.data):
-            texts.append(
-                comparison.describe_loss((kept.name, first.name), kept.data, first.data)
-            )
-        if first.state is State.SERVES:
-            texts.append(
-                say("This stops {names}, where clients can write.", names=names)
-            )
-        elif not texts:
-            texts.append(say("{names} may be part of a quorum.", names=names))
-        yield join_sentences(*texts)
-    for name, data in facts.snapshots.items():
-        if not comparison.covers(kept.data, data):
-            yield comparison.describe_loss((kept.name, name), kept.data, data)
+def list_given_up(plan: Plan, facts: Facts) -> dict[str, DataCopy]:
+    """Return the machines' and files' data that the kept data does not cover."""
+    found = {one.name: one.data for one in plan.losses if one.data} | {
+        **facts.snapshots
+    }
+    covers = facts.comparison.covers
+    return {name: one for name, one in found.items() if not covers(plan.kept.data, one)}
+
+
+def describe_losses(plan: Plan, facts: Facts) -> list[Text]:
+    """Return the keys that the plan loses, and then what else it gives up."""
+    given_up = list_given_up(plan, facts)
+    loss, *texts = facts.comparison.describe_loss(plan.kept.data, given_up)
+    is_blank = not all(one.data and one.data.is_written for one in facts.machines)
+    if plan.names(StepKind.RESTORE) and (plan.missing or is_blank):
+        unseen = say(
+            "Writes that only the lost members had cannot be counted. They are lost, "
+            "even if they were acknowledged."
+        )
+        loss = join_sentences(loss, unseen)
+    if names := ", ".join(m.name for m in plan.losses if m.state is State.SERVES):
+        texts.append(say("This stops {names}, where clients can write.", names=names))
+    others = (m for m in plan.losses if m.state is not State.SERVES)
+    if names := ", ".join(one.name for one in others if one.name not in given_up):
+        texts.append(say("{names} may be part of a quorum.", names=names))
+    return [loss, *texts]
 
 
 def format_choice(plan: Plan) -> str:

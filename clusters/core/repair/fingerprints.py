@@ -66,7 +66,8 @@ class ComparedFiles:
         options: dict[str, Option] = {}
         readable = [name for name, one in self.copies.items() if one.is_readable]
         readable.sort(key=lambda name: not self.copies[name].is_complete)
-        for name in readable:
+        most = max((self.copies[name].content for name in readable), default=0)
+        for name in (name for name in readable if self.copies[name].content == most):
             kept = self.copies[name]
             if not any(self.comparison.are_equal(kept.fingerprint, o) for o in options):
                 options[kept.fingerprint] = self._build_option(name)

@@ -27,8 +27,11 @@ def plan_repair(facts: Facts, choices: Choices) -> Plan:
     """Return the plan; raise ConflictError, or UndecidedError with the options."""
     if not (sources := _list_sources(facts, choices)):
         raise refusals.no_data()
-    if choices.keep:
-        sources = [_find_chosen(facts, choices, sources)]
+    most = max(one.data.content for one in sources)
+    written = [one for one in sources if one.data.content == most]
+    sources = [_find_chosen(facts, choices, sources)] if choices.keep else written
+    if sources[0] not in written:
+        raise refusals.never_written(choices.keep, (one.name for one in written))
     for source in sources:
         planner = StepPlanner(facts, choices, source)
         files = () if choices.keep else facts.snapshots.values()
@@ -116,13 +119,11 @@ class Progress:
     def __init__(self, plan: Plan, choices: Choices) -> None:
         self.remaining, self.plan = list(plan.steps), plan
         self._choices, kept = replace(choices, keep=plan.kept.name), plan.kept.data
+        self._revision = kept.revision
         # Only a quorum can write, so other writes would prove one that was not seen.
-        self._revision, self._may_grow = (
-            kept.revision,
-            any(
-                one.state is State.SERVES and one.cluster_id == kept.cluster_id
-                for one in plan.losses
-            ),
+        self._may_grow = any(
+            one.state is State.SERVES and one.cluster_id == kept.cluster_id
+            for one in plan.losses
         )
 
     def take_next(self, facts: Facts) -> Step | None:
@@ -130,35 +131,45 @@ class Progress:
 
         Raises ConflictError, and changes nothing, if the facts call for other steps.
         """
-        pending = replace(self.plan, steps=tuple(self.remaining))
-        restored, joined = pending.names(StepKind.RESTORE), pending.names(StepKind.JOIN)
-        members = restored or [one for one in self._choices.members if one in joined]
-        choices = replace(
-            self._choices, members=tuple(members), must_restore=bool(restored)
-        )
+        choices = self._narrow_choices()
         fresh = plan_repair(facts, choices)
-        if (
-            restored
-            and fresh.kept.data.revision != self._revision
-            and not self._may_grow
-        ):
-            why = say(
-                "{name} has received further writes, so other members still serve.",
-                name=fresh.kept.name,
-            )
-            raise refusals.facts_changed(why)
+        if choices.must_restore:
+            self._require_no_writes(fresh.kept)
         if new := [step.name for step in fresh.steps if step not in self.remaining]:
             why = say("These need other steps: {names}.", names=", ".join(new))
             raise refusals.facts_changed(why)
         self.plan = fresh
-        # Only a stopped member's size shows that it needs this.
-        is_due = bool(self.remaining) and self.remaining[0].kind is StepKind.DEFRAGMENT
-        step = self.remaining[0] if is_due else next(iter(fresh.steps), None)
-        self.remaining = [
-            one
-            for one in self.remaining
-            if one != step and (one in fresh.steps or one.kind is StepKind.DEFRAGMENT)
-        ]
+        step = self._pop_step()
         if step and step.kind is StepKind.RESTORE:
             self._choices = replace(self._choices, keep=step.name, members=())
+        return step
+
+    def _narrow_choices(self) -> Choices:
+        """Name only the members that have yet to be restored or rebuilt."""
+        pending = replace(self.plan, steps=tuple(self.remaining))
+        restored, joined = pending.names(StepKind.RESTORE), pending.names(StepKind.JOIN)
+        members = restored or [one for one in self._choices.members if one in joined]
+        return replace(
+            self._choices, members=tuple(members), must_restore=bool(restored)
+        )
+
+    def _require_no_writes(self, kept: Source) -> None:
+        if kept.data.revision != self._revision and not self._may_grow:
+            why = say(
+                "{name} has received further writes, so other members still serve.",
+                name=kept.name,
+            )
+            raise refusals.facts_changed(why)
+
+    def _pop_step(self) -> Step | None:
+        """Keep each DEFRAGMENT, because only a stopped member's size calls for it."""
+        confirmed = self.remaining
+        is_due = bool(confirmed) and confirmed[0].kind is StepKind.DEFRAGMENT
+        step = confirmed[0] if is_due else next(iter(self.plan.steps), None)
+        needed = (
+            one
+            for one in confirmed
+            if one in self.plan.steps or one.kind is StepKind.DEFRAGMENT
+        )
+        self.remaining = [one for one in needed if one != step]
         return step

@@ -48,6 +48,13 @@ def unknown_source(name: str, names: Iterable[str]) -> ConflictError:
     )
 
 
+def never_written(name: str, names: Iterable[str]) -> ConflictError:
+    return _refuse(
+        say("No key was ever written to {name}, unlike the other data.", name=name),
+        say("Choose one of: {names}.", names=", ".join(names)),
+    )
+
+
 def needs_shell(names: Sequence[str]) -> ConflictError:
     return _refuse(
         say(
@@ -174,9 +181,9 @@ def too_little_space(name: str, free: int, needed: int) -> ConflictError:
     )
 
 
-def too_old(name: str, version: Sequence[int]) -> ConflictError:
+def other_version(name: str, version: Sequence[int]) -> ConflictError:
     return _refuse(
-        say("The etcd on {name} is too old for this data.", name=name),
+        say("The etcd on {name} has another minor version than this data.", name=name),
         say("Install etcd {version} there.", version=".".join(map(str, version))),
     )
 

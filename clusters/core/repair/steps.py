@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
+from clusters.core.etcd.topology import quorum
 from clusters.core.external.members import ExternalMember
 from clusters.core.repair import refusals
 from clusters.core.repair.facts import (
@@ -42,7 +43,7 @@ def _name(member: ExternalMember) -> str:
 
 def _count_majority(members: Iterable[ExternalMember]) -> int:
     """Count started learners too: etcd before 3.5.20 does not store a promotion."""
-    return sum(bool(one.name) or not one.is_learner for one in members) // 2 + 1
+    return quorum(sum(bool(one.name) or not one.is_learner for one in members))
 
 
 @dataclass(frozen=True)
@@ -67,7 +68,7 @@ class StepPlanner:
         serving = [m for m in self._in_cluster if m.state is State.SERVES]
         wrong = [m for m in serving if not self._serves_kept_data(m)]
         voters = [one for one in self.kept.data.members if not one.is_learner]
-        majority = len(voters) // 2 + 1
+        majority = quorum(len(voters))
         keeps_quorum = bool(serving) and (
             not wrong or len(serving) - len(wrong) >= majority
         )
@@ -79,6 +80,7 @@ class StepPlanner:
             plan = (not serving and self._start_majority()) or self._restore()
         for step in plan.steps:
             self._check(step)
+        self._check_versions(plan)
         # Members of the kept cluster are stopped only while the others have a quorum.
         exempt = (
             self._in_cluster
@@ -255,8 +257,21 @@ class StepPlanner:
         needed = _COPIES_NEEDED[step.kind] * data.size + _WAL_BYTES // (1 + is_start)
         if machine.free is not None and machine.free < needed:
             raise refusals.too_little_space(machine.name, machine.free, needed)
-        if () < machine.version < data.version and not is_start:
-            raise refusals.too_old(machine.name, data.version)
+
+    def _check_versions(self, plan: Plan) -> None:
+        """etcd skips no minor version, and no member joins a newer cluster."""
+        if not (version := self.kept.data.version):
+            return
+        names = plan.names(StepKind.RESTORE, StepKind.JOIN)
+        known = {
+            m.name: m.version for m in self._machines if m.name in names and m.version
+        }
+        allowed = {version, (version[0], version[1] + 1)}
+        for name, own in known.items():
+            is_first = name in plan.names(StepKind.RESTORE)
+            is_ahead = is_first and version in known.values() and own > version
+            if own not in allowed or is_ahead:
+                raise refusals.other_version(name, version)
 
     # What the facts say about a machine or member
 
@@ -341,8 +356,10 @@ class StepPlanner:
         return list(dict.fromkeys(unseen))
 
     def _may_serve(self, machine: MachineFacts) -> bool:
-        """Return whether it may be part of a quorum, also one that was not seen."""
-        if machine.state is not State.SILENT or not machine.data:
+        """Return whether it may be part of a quorum with data, also an unseen one."""
+        if not (machine.data and machine.data.is_written):
+            return False
+        if machine.state is not State.SILENT:
             return machine.state is State.SERVES
         members = machine.data.members
         peers = [

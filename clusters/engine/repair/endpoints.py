@@ -68,7 +68,9 @@ class SeenCluster:
     def download(self, key: str, progress: StageProgress) -> OpenCopy:
         member = clients.VerifiedSnapshots(*self._connect(key))
         with closing(member.copy(lambda: False)) as chunks:
-            return receive_database(chunks, say("Downloading a snapshot"), progress)
+            copy = receive_database(chunks, say("Downloading a snapshot"), progress)
+        copy.data = replace(copy.data, cluster_id=self.id, members=self.survey.members)
+        return copy
 
     def group_by_data(self, seconds: float) -> list[frozenset[str]]:
         """Group the serving members by their hashes; one without a hash is alone."""
@@ -144,6 +146,16 @@ class Endpoints:
         return next(
             (c for c in self.clusters if c.id == cluster_id and c.serving), None
         )
+
+    def list_foreign(self, cluster_id: str) -> list[str]:
+        """Return the URLs at which another cluster serves, or could not be asked."""
+        asked = {"", *(one.id for one in self.clusters)}
+        return [
+            one.url
+            for one in self.answers
+            if (found := as_hex_or_empty(one.report.cluster_id)) != cluster_id
+            and (found not in asked or (found and one.report.serves))
+        ]
 
     def observe(self, cluster: SeenCluster) -> Observation:
         return Observation(

@@ -1,7 +1,8 @@
 """Gather the planner's facts from the machines and the endpoints.
 
 Data is read again only when it has changed, and a serving cluster only if there is
-other data to compare it with.
+other data to compare it with. The losses are counted for the first facts, which the
+user sees.
 """
 
 import socket
@@ -59,6 +60,7 @@ class Observer(Closing):
         self._origins: dict[str, OpenCopy] = {}
         self._served: dict[_Key, OpenCopy] = {}
         self._hashed: dict[str, list[frozenset[str]]] = {}
+        self._is_first = True
         self._compared: tuple[frozenset[str], Comparison] = frozenset(), Comparison()
 
     def look(self) -> Facts:
@@ -69,7 +71,7 @@ class Observer(Closing):
         has_new_data = self._read_disks()
         origins = self._read_origins()
         served = self._read_groups(groups, origins, has_new_data=has_new_data)
-        comparison = self._compare(self._list_copies())
+        comparison, self._is_first = self._compare(self._list_copies()), False
         data = {
             (group.cluster.id, key): _summarize(group, key, copy)
             for group, copy in served
@@ -114,7 +116,9 @@ class Observer(Closing):
                 cluster and member and (member.is_learner or key in cluster.serving)
             )
             if machine.seen["has_data"] and not is_current:
-                self._disks[name], is_new = machine.read_data(self._progress)
+                copy, is_new = machine.read_data(self._progress)
+                if not (copy.data.is_stub and copy.data.is_readable):
+                    self._disks[name] = copy
                 has_new_data |= is_new
         return has_new_data
 
@@ -124,9 +128,10 @@ class Observer(Closing):
         for machine in self.machines.values():
             name, cluster_id = machine.seen["origin"], machine.seen["cluster_id"]
             seen = (one.seen for one in self.machines.values() if one.seen["has_data"])
-            is_needed = self._snapshots or any(
-                s["cluster_id"] != cluster_id for s in seen
-            )
+            ids = {s["cluster_id"] for s in seen} | {
+                as_hex_or_empty(one.report.cluster_id) for one in self.endpoints.answers
+            }
+            is_needed = self._snapshots or ids - {cluster_id, ""}
             if name and is_needed and name not in self._origins:
                 self._origins[name] = machine.read_origin(self._progress)
             if name:
@@ -168,6 +173,8 @@ class Observer(Closing):
     def _has_other_data(self, origin: str | None) -> bool:
         """Return whether some data is neither empty nor in the restored file."""
         others = [*self._disks.values(), *self._snapshots.values()]
+        if self._is_first:  # a choice may replace the cluster
+            return bool(others)
         comparison = self._compare(self._list_copies()) if origin else Comparison()
         restored = DataCopy(fingerprint=origin or "")
         return not all(comparison.covers(restored, one.data) for one in others)
@@ -182,6 +189,10 @@ class Observer(Closing):
             c.data.keys is not None or not c.data.is_readable for c in copies
         )
         if not (wanted <= self._compared[0] and is_counted):
+            seen = (one.seen for one in self.machines.values())
+            names = {one["cluster_id"]: one["origin"] for one in seen if one["origin"]}
+            for copy in copies:
+                copy.origin = self._origins.get(names.get(copy.data.cluster_id, ""))
             self._compared = wanted, compare_copies(copies, self._progress)
         return self._compared[1]
 
@@ -263,6 +274,7 @@ class Observer(Closing):
                 name=name,
                 state=State.SERVES if key in served else State.ANSWERS,
                 data=replace(served.get(key, unread), origin=origins.get(key[0], "")),
+                peer_urls=member.peer_urls if member and key in served else (),
                 has_shell=False,
             )
 

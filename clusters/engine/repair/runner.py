@@ -51,6 +51,7 @@ class Runner:
         self._facts = Facts(machines=())
         self._seconds = _START_SECONDS + plan.kept.data.size / _BYTES_PER_SECOND
         self.cluster_id = plan.kept.data.cluster_id
+        self._former_ids = {m.seen["cluster_id"] for m in observer.machines.values()}
 
     def run(self) -> None:
         handlers = {
@@ -95,7 +96,26 @@ class Runner:
                     "Run this again, with --ssh for every member, to compare them."
                 ),
             )
+        self._require_one_cluster()
         return [one.name for one in cluster.survey.members if one.id in cluster.serving]
+
+    def _require_one_cluster(self) -> None:
+        endpoints = self._observer.endpoints
+        endpoints.look({self.cluster_id, *self._former_ids})
+        if urls := endpoints.list_foreign(self.cluster_id):
+            raise BackendError(
+                say(
+                    "Cluster {id} serves, but another cluster serves at {urls}.",
+                    id=self.cluster_id,
+                    urls=", ".join(urls),
+                ),
+                code="repair_unverified",
+                advice=say(
+                    "Stop the clients that write. Then run this again with --ssh for "
+                    "every member and without --lost, to compare the two. If those "
+                    "endpoints belong to an unrelated cluster, leave them out."
+                ),
+            )
 
     def _take_next(self) -> Step | None:
         deadline = None

@@ -21,17 +21,15 @@ def build_comparison(
     names = {p: f"file-{n}" if is_redacted else p for n, p in enumerate(copies, 1)}
 
     def describe(option: Option) -> dict[str, Any]:
-        kept = option.kept
-        losses = (
-            compared.comparison.describe_loss(
-                (names[kept], names[path]), copies[kept], copies[path]
-            )
-            for path in option.given_up
-        )
+        kept, comparison = option.kept, compared.comparison
+        given_up = {names[path]: copies[path] for path in option.given_up}
+        losses = [*map(builder.text, comparison.describe_loss(copies[kept], given_up))]
         return {
             "keep": names[kept],
             "gives_up": [names[path] for path in option.given_up],
-            "losses": list(map(builder.text, losses)),
+            "loss": losses[0],
+            "lost": comparison.count_loss(copies[kept], given_up.values()),
+            "losses": losses if given_up else [],
             "command": "" if is_redacted else option.command,
         }
 
@@ -95,12 +93,7 @@ def comparison_lines(document: Document) -> Iterator[str]:
         yield from ("", *wrap(text), f"  {document['apply_wal']}")
     options = document["options"]
     for option in options:
-        names = {"name": option["keep"]}
-        unread = _("the unread WAL of %(name)s") % names
-        others = (unread if one == names["name"] else one for one in option["gives_up"])
-        names["others"] = ", ".join(others)
-        text = _("To keep %(name)s, which loses nothing that these files have:")
-        if option["gives_up"]:
-            text = _("To keep %(name)s and GIVE UP what only %(others)s has:")
+        yield from ("", _("To keep the data of %s:") % option["keep"])
+        yield from wrap(option["loss"], "  - ", "    ")
         if option["command"]:
-            yield from ("", *wrap(text % names), f"  {option['command']}")
+            yield f"    {option['command']}"

@@ -38,10 +38,14 @@ def build_plan(plan: Plan, facts: Facts, builder: DocumentBuilder) -> dict[str, 
         }
         for step in plan.steps
     )
+    losses = list(map(builder.text, description.describe_losses(plan, facts)))
+    given_up = description.list_given_up(plan, facts)
     return {
         "keep": builder.plain(plan.kept.name),
         "summary": builder.text(description.describe_kept(plan, facts)),
-        "losses": list(map(builder.text, description.describe_losses(plan, facts))),
+        "loss": losses[0],
+        "lost": facts.comparison.count_loss(plan.kept.data, given_up.values()),
+        "losses": losses if plan.losses or given_up else [],
         "flags": builder.plain(description.format_choice(plan)),
         "steps": list(steps),
     }
@@ -63,7 +67,7 @@ def machine_lines(machines: Sequence[Document]) -> Iterator[str]:
 
 def plan_lines(plan: Document) -> Iterator[str]:
     yield from wrap(plan["summary"])
-    yield from _loss_lines(plan)
+    yield from _loss_lines(plan["losses"][1:])
     yield ""
     for number, step in enumerate(plan["steps"], 1):
         yield from wrap(step["description"], f"{number}. ", "   ")
@@ -72,7 +76,7 @@ def plan_lines(plan: Document) -> Iterator[str]:
 def option_lines(options: Sequence[Document]) -> Iterator[str]:
     for option in options:
         yield from ("", _("To keep the data of %s:") % option["keep"])
-        yield from _loss_lines(option)
+        yield from _loss_lines(option["losses"] or [option["loss"]])
         yield f"    {option['flags']}"
 
 
@@ -81,6 +85,6 @@ def note_lines(notes: Sequence[Text], builder: DocumentBuilder) -> Iterator[str]
         yield from ("", *wrap(builder.text(note)))
 
 
-def _loss_lines(plan: Document) -> Iterator[str]:
-    for loss in plan["losses"]:
+def _loss_lines(losses: Sequence[str]) -> Iterator[str]:
+    for loss in losses:
         yield from wrap(loss, "  - ", "    ")

@@ -16,8 +16,11 @@ from clusters.core.repair.copies import (
     Comparison,
     DataCopy,
     Difference,
+    Loss,
+    LostKeys,
     Relation,
 )
+from clusters.core.repair.description import describe_losses
 from clusters.core.repair.facts import (
     Choices,
     Facts,
@@ -255,7 +258,7 @@ class World:
                     name=one.name,
                     state=list(State)[one.runs + answers + serves],
                     data=data,
-                    peer_urls=(one.name,) * has_shell,
+                    peer_urls=(one.name,) * (has_shell or serves),
                     has_shell=has_shell,
                     is_enabled=one.runs,
                 )
@@ -268,8 +271,15 @@ class World:
         }
         ordered = sorted(disks.items(), key=lambda item: -item[1].revision)
         pairs = tuple(_compare(*a, *b) for a, b in combinations(ordered, 2))
+        held = {w for n, d in disks.items() if n[:5] != "from-" for w in d.writes}
+        losses = {
+            label: Loss(LostKeys(len(held - {*disk.writes}), ("key",)))
+            for label, disk in disks.items()
+        }
         facts = Facts(
-            machines=tuple(machines), snapshots=snapshots, comparison=Comparison(pairs)
+            machines=tuple(machines),
+            snapshots=snapshots,
+            comparison=Comparison(pairs, losses),
         )
         return facts, disks
 
@@ -417,7 +427,14 @@ class Incident:
             for m in facts.machines
         )
         self._note("run", *states, self._describe_flags())
-        progress = Progress(plan_repair(facts, self.choices), self.choices)
+        try:
+            plan = plan_repair(facts, self.choices)
+        except UndecidedError as error:
+            for option in error.options:
+                self._check_stated_loss(option, facts)
+            raise
+        self._check_stated_loss(plan, facts)
+        progress = Progress(plan, self.choices)
         while progress.remaining:
             self._let_time_pass()
             facts, disks = self._look(shells)
@@ -431,6 +448,25 @@ class Incident:
             self._note(step.kind, step.name, "keeps", progress.plan.kept.name)
             kept = disks[progress.plan.kept.data.fingerprint]
             self._take(step, progress.plan, facts, kept)
+
+    def _check_stated_loss(self, plan, facts):
+        """Count on the disks of all that the command can read, whatever it gives up."""
+        world, name = self.world, plan.kept.name
+        kept = world.files.get(name) or world.machines[name].disk
+        seen = (m for m in facts.machines if m.has_shell or m.state is State.SERVES)
+        disks = [disk for m in seen if (disk := world.machines[m.name].disk)]
+        disks += map(world.files.get, self.files)
+        readable = [disk for disk in disks if disk.is_readable]
+        lost = {write for disk in readable for write in disk.writes} - {*kept.writes}
+        amount = {0: "no key", 1: "1 key"}.get(len(lost), f"{len(lost)} keys")
+        if len(readable) < len(disks):
+            amount = (
+                f"an unknown number of keys, and of the data that was read {amount}"
+            )
+        stated = str(describe_losses(plan, facts)[0])
+        assert stated.startswith(f"Loses {amount}"), f"{stated} Not: {amount}"
+        assert kept.revision > 1 or not lost, "data without a write is offered"
+        self.seen["loss"] += bool(lost)
 
     def _look(self, shells):
         facts, disks = self.world.look(shells, self.files)
@@ -482,7 +518,7 @@ class Incident:
         if step.kind is StepKind.STOP:
             before = len(world.quorums)
             world.stop(machine)
-            is_kept = len(world.quorums) == before
+            is_kept = len(world.quorums) == before or machine.disk.revision == 1
             assert is_kept or step.name in given_up, "a quorum was ended unasked"
         elif step.kind is StepKind.START:
             writes = machine.disk.writes

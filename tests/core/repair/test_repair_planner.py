@@ -13,7 +13,7 @@ from clusters.core.repair.copies import (
     Difference,
     Relation,
 )
-from clusters.core.repair.facts import Choices, StepKind
+from clusters.core.repair.facts import Choices, MachineFacts, State, StepKind
 from clusters.core.repair.planner import Progress, plan_repair
 from clusters.core.repair.refusals import CHANGED, UndecidedError
 from clusters.core.text import say
@@ -34,7 +34,7 @@ def play(seeds):
             raise
         seen += incident.seen
     steps = {*StepKind} - {StepKind.DEFRAGMENT, StepKind.DISARM}
-    assert {*steps, "choice", "changed", "healed", "interrupted"} <= {*seen}
+    assert {*steps, "choice", "changed", "healed", "interrupted", "loss"} <= {*seen}
 
 
 @pytest.mark.guarantee
@@ -166,6 +166,7 @@ def test_a_majority_that_runs_without_a_quorum_is_not_restored():
         ({"obstacles": {StepKind.JOIN: say("It is missing.")}}, "m3: It is missing."),
         ({"free": 1 << 20}, "Free space on that disk"),
         ({"version": (3, 5)}, "Install etcd 3.6 there."),
+        ({"version": (3, 8)}, "Install etcd 3.6 there."),
     ],
 )
 def test_a_machine_that_the_last_step_cannot_use_is_refused_first(changes, message):
@@ -187,6 +188,37 @@ def test_a_majority_that_restarted_empty_proves_nothing_and_writes_void_consent(
     assert plan(world, **choice).names(StepKind.RESTORE) == ["m1"]
     world.write()
     assert "needs your decision" in refuse(plan, world, **choice)
+
+
+def test_no_restore_raises_the_version_above_that_of_a_machine_that_must_join():
+    facts, _ = broken(wiped="23").look(ALL)
+    data = replace(facts.machines[0].data, version=(3, 6))
+    facts = change(facts, "m1", data=data, version=(3, 7))
+    assert plan_repair(change(facts, "m3", version=(3, 7)), Choices()).steps
+    advice = refuse(plan_repair, change(facts, "m3", version=(3, 6)), Choices())
+    assert "on m1 has another minor version" in advice
+
+
+def test_data_that_was_never_written_to_is_neither_offered_nor_asked_about():
+    world = broken("123")
+    world.restart_empty(world.machines["m2"], world.machines["m3"])
+    assert (plan(world).kept.name, plan(world).losses) == ("m1", ())
+    assert plan(world, given_up=frozenset({"m2@1"})) == plan(world)
+    advice = refuse(plan, world, keep="m2", given_up=frozenset({"m1@2"}))
+    assert advice.endswith("written to m2, unlike the other data. Choose one of: m1.")
+
+
+def test_a_returning_machine_is_no_quorum_if_its_peers_serve_another_cluster():
+    world = broken("123")
+    old = world.machines["m3"].disk
+    facts, _ = broken().look(())
+    facts = replace(facts, machines=facts.machines[:2])
+    for one in facts.machines:
+        facts = change(facts, one.name, data=replace(one.data, cluster_id="c2"))
+    data = replace(facts.machines[0].data, cluster_id="c1", member_id=old.id)
+    m3 = MachineFacts(name="m3", state=State.SILENT, data=data, peer_urls=("m3",))
+    found = plan_repair(replace(facts, machines=(*facts.machines, m3)), Choices())
+    assert (list_steps(found), found.losses) == ("stop m3, remove m3, join m3", ())
 
 
 def test_a_confirmed_restore_stops_when_the_quorum_returns():

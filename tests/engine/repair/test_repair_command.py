@@ -103,7 +103,7 @@ def test_two_members_that_restart_empty_do_not_outvote_the_third(operator):
     operator.write("/config/", 10, m1)
     operator.write("/other/", 9, m1)
     options = operator.read_options(members)
-    assert "Keys only in m3: 6 (/orders/" in options["m1"]["losses"][0]
+    assert options["m1"]["loss"].startswith("Loses 6 keys (/orders/0, /orders/1, ")
     assert options["m3"]["flags"] == "--keep m3 --give-up m1@20 --give-up m2@20"
 
     flags = shlex.split(options["m3"]["flags"])
@@ -112,7 +112,7 @@ def test_two_members_that_restart_empty_do_not_outvote_the_third(operator):
         with operator.start(members, *flags, confirm) as process:
             assert any(line.startswith(step) for line in process.stdout)
             process.kill()
-    assert "has a new ID" in operator.run(members, *flags, confirm)
+    assert "accept its ID" in operator.run(members, *flags, confirm)
     operator.give_up("/other/")
     operator.assert_nothing_lost()
     assert all(map(list_old_data, members))
@@ -139,7 +139,7 @@ def test_writes_in_a_wal_survive_and_a_snapshot_needs_no_data(operator, tmp_path
     wipe(m1, m2)
     m3.machine.run("truncate -s 9000 /var/lib/etcd/default/member/snap/db")
     (option,) = operator.read_options(members, snapshot).values()
-    assert "cannot be read" in option["losses"][0]
+    assert "cannot be read" in option["losses"][1]
     operator.repair(members, snapshot, *shlex.split(option["flags"]))
     operator.give_up("/wal/")
     operator.assert_nothing_lost()

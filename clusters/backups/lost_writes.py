@@ -1,0 +1,59 @@
+"""Count the keys whose last write in other databases one database has never had."""
+
+import heapq
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from clusters.backups.key_history import KeyHistory, Write
+from clusters.core.repair.copies import EXAMPLES, Loss, LostKeys
+
+
+class _Lost(NamedTuple):
+    """`write` is in `history`. It is certain unless a compaction hides the proof."""
+
+    kind: str
+    history: KeyHistory
+    write: Write
+    is_certain: bool
+
+
+def count_loss(kept: KeyHistory, others: Sequence[KeyHistory]) -> Loss:
+    """Count each key once, however many of the `others` have it."""
+    counts = dict.fromkeys(Loss._fields, LostKeys())
+    first: dict[str, list[_Lost]] = {kind: [] for kind in counts}
+    for part in kept.parts if others else ():
+        found = (item for one in others for item in _iter_lost(kept, one, part))
+        ranked = sorted(found, key=lambda item: (item[1].is_certain, item[1].kind))
+        for lost in dict(ranked).values():
+            total, _, is_exact = counts[lost.kind]
+            counts[lost.kind] = LostKeys(total + 1, (), is_exact and lost.is_certain)
+            first[lost.kind].append(lost)
+        for some in first.values():
+            some[:] = heapq.nsmallest(EXAMPLES, some, _get_order)
+    for kind, some in first.items():
+        keys = tuple(one.history.read_key(one.write.place) for one in some)
+        counts[kind] = counts[kind]._replace(examples=keys)
+    return Loss(**counts)
+
+
+def _get_order(lost: _Lost) -> tuple[int, int]:
+    return lost.write.revision, lost.write.place
+
+
+def _iter_lost(
+    kept: KeyHistory, other: KeyHistory, part: int
+) -> Iterator[tuple[int, _Lost]]:
+    (now, known), (last, _) = kept.read_writes(part), other.read_writes(part)
+    for name in now.keys() | last.keys():
+        own, write = now.get(name), last.get(name)
+        if write and (name, write.digest, write.revision) not in known:
+            is_certain = not kept.may_have_forgotten(write.revision)
+            if write.digest:
+                kind = "values" if own and own.digest else "keys"
+                yield name, _Lost(kind, other, write, is_certain)
+            elif own and own.digest:
+                yield name, _Lost("deletes", kept, own, is_certain)
+        elif not write and own and own.digest:
+            created, _ = kept.read_creation(own.place)
+            if other.may_have_forgotten(created):
+                yield name, _Lost("deletes", kept, own, is_certain=False)

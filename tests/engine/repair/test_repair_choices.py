@@ -1,0 +1,144 @@
+"""What `etcdpanel repair` asks, what it says is lost, and its final check."""
+
+import json
+import shlex
+
+import pytest
+
+from tests.engine.repair.repair_runs import (
+    heal,
+    kill,
+    partition,
+    start,
+    wipe,
+    write_behind_partition,
+)
+from tests.external_repair import assert_three_voters
+from tests.up.panels import until
+
+pytestmark = pytest.mark.real
+DATA = "/var/lib/etcd/default"
+
+
+def read_plan(operator, members, *arguments):
+    output = operator.run(members, "--json", "--dry-run", *arguments)
+    document = json.loads(output[output.index("{") :])
+    steps = [f"{one['kind']} {one['member']}" for one in document["plan"]["steps"]]
+    return document, ", ".join(steps)
+
+
+def assert_well_after_reboots(operator):
+    for member in operator.etcd.members:
+        member.machine.power_off()
+    for member in operator.etcd.members:
+        member.machine.power_on()
+    operator.assert_nothing_lost()
+    assert_three_voters(operator.etcd)
+
+
+def restart_empty(member):
+    kill(member)
+    wipe(member)
+    start(member)
+    until(lambda: member.machine.succeeds("find /var/lib/etcd -name db | grep -q ."))
+
+
+@pytest.mark.parametrize(
+    ("installer", "line"), [("debian", "3.6"), ("autobase", "3.5")]
+)
+def test_harmless_cases_need_no_consent(operator):
+    m1, _, m3 = operator.etcd.members
+    operator.write("/a/", 5)
+    operator.write("/gone/", 1)
+    m3.machine.run("systemctl stop etcd")
+    operator.at(m1).wait_healthy()
+    operator.at(m1).etcdctl("del", "/gone/0")
+    operator.give_up("/gone/")
+    operator.write("/b/", 2, m1)
+    operator.at(m1).etcdctl("compact", "--physical", "10")
+    document, steps = read_plan(operator, [m3])
+    assert (steps, document["plan"]["loss"]) == ("start m3", "Loses no key.")
+    assert "count as deleted" in document["notes"][0]
+    operator.repair([m3])
+
+    restart_empty(m3)
+    output = operator.repair([m3], "--give-up=m3@0")
+    assert "Loses no key." in output
+    assert "damaged" not in output
+    assert_well_after_reboots(operator)
+
+
+@pytest.mark.parametrize(
+    ("installer", "line"), [("debian", "3.6"), ("autobase", "3.5")]
+)
+def test_a_second_cluster_fails_the_check_and_each_choice_states_its_loss(operator):
+    members = m1, m2, m3 = operator.etcd.members
+    operator.write("/a/", 5)
+    partition(m1, m2, m3)
+    write_behind_partition(operator, m2, "/behind/", 8)
+    lost = ("--lost=m2", "--lost=m3")
+    confirm, _ = operator.ask([m1], *lost)
+    with operator.start([m1], *lost, confirm) as process:
+        assert any(line.startswith("-> Restore") for line in process.stdout)
+        heal(m2, m3)
+        output = " ".join(process.communicate()[0].split())
+    assert process.returncode == 1, output
+    assert f"another cluster serves at {m2.url}, {m3.url}." in output
+
+    operator.write("/new/", 2, m1)
+    operator.at(m1).etcdctl("put", "/a/0", "changed")
+    operator.at(m1).etcdctl("del", "/a/1")
+    options = operator.read_options(members)
+    assert options["m1"]["loss"].startswith(
+        "Loses 8 keys (/behind/0, /behind/1, /behind/2, …)."
+    )
+    assert options["m2"]["loss"].startswith(
+        "Loses 2 keys (/new/0, /new/1) and 1 changed value (/a/0) and 1 delete, whose "
+        "key comes back (/a/1)."
+    )
+    assert "has a new ID" in operator.repair(
+        members, *shlex.split(options["m2"]["flags"])
+    )
+    operator.give_up("/new/")
+
+    restart_empty(m3)  # with its first settings, so as a member of the first cluster
+    document, steps = read_plan(operator, [m3])
+    assert steps == "stop m3, remove m3, join m3"
+    assert [one["keys"] for one in document["machines"]][1:] == [13, 13]
+    operator.run([m3], "--keep=m3", "--give-up=m1@1", code=3)
+    assert "new ID" not in operator.repair([m3])
+    assert_well_after_reboots(operator)
+
+
+@pytest.mark.parametrize(("installer", "line"), [("debian", "3.4")])
+def test_former_members_are_no_voters_and_a_returning_one_is_no_quorum(operator):
+    members = m1, m2, m3 = operator.etcd.members
+    operator.write("/a/", 5)
+    operator.at(m1).etcdctl("snapshot", "save", str(operator.folder / "saved.db"))
+    kill(*members)
+    cluster = ",".join(f"{one.name}={one.peer_url}" for one in members)
+    for one in members:
+        one.machine.upload(operator.folder / "saved.db", "/root/saved.db")
+        one.machine.run(
+            f"rm -rf {DATA}; etcdctl snapshot restore /root/saved.db --name {one.name}"
+            f" --data-dir {DATA} --initial-cluster {cluster} "
+            " --initial-cluster-token new"
+            f" --initial-advertise-peer-urls {one.peer_url} && chown -R etcd {DATA}"
+        )
+    start(*members)
+    operator.write("/b/", 3)
+    for one in members:
+        one.machine.run("systemctl stop etcd")
+    assert sorted(read_plan(operator, members)[1].split(", ")) == [
+        f"start {one.name}" for one in members
+    ]
+    assert "new ID" not in operator.repair(members)
+    operator.assert_nothing_lost()
+
+    m3.machine.power_off()
+    kill(m1, m2)
+    wipe(m2)
+    operator.repair([m1, m2], "--lost=m3")
+    m3.machine.power_on()
+    assert "new ID" not in operator.repair([m3])
+    assert_well_after_reboots(operator)
