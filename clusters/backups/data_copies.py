@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
-from dataclasses import replace
+from dataclasses import asdict, replace
 from functools import partial
 from itertools import combinations
 from pathlib import Path, PurePath
@@ -39,7 +39,6 @@ from clusters.core.diagnose.raft_files import RaftFiles
 from clusters.core.diagnose.wal_facts import with_wal_facts
 from clusters.core.errors import BackendError, SpecError
 from clusters.core.repair.copies import (
-    DIFFERING,
     FINGERPRINT_LENGTH,
     Comparison,
     DataCopy,
@@ -155,6 +154,7 @@ class OpenCopy(Closing):
             raw.data,
             fingerprint=self.data.fingerprint,
             revision=self.data.revision,
+            has_users=self.data.has_users,
             unread=0,
             is_readable=self.data.is_readable,
             damage=self.data.damage,
@@ -308,22 +308,12 @@ def _compare(
     )
     if found.relation is Relation.EQUAL and newer.data.content > older.data.content:
         found.relation = Relation.CONTAINS
-    first, second = newer.data.fingerprint, older.data.fingerprint
+    is_own = _has_run_in(newer, older) and found.unconfirmed < (older.data.keys or 0)
     return Difference(
-        newer=first,
-        older=second,
-        relation=found.relation,
-        only_newer=found.only_newer,
-        only_older=found.only_older,
-        differing=found.differing,
-        unconfirmed=found.unconfirmed,
-        is_own_history=_has_run_in(newer, older)
-        and found.unconfirmed < (older.data.keys or 0),
-        examples={
-            first: tuple(sorted(found.newer_keys)),
-            second: tuple(sorted(found.older_keys)),
-            DIFFERING: tuple(sorted(found.differing_keys)),
-        },
+        newer=newer.data.fingerprint,
+        older=older.data.fingerprint,
+        is_own_history=is_own,
+        **asdict(found),
     )
 
 

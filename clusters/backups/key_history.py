@@ -9,14 +9,14 @@ import os
 import re
 from array import array
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import IO, NamedTuple
 
 from clusters.backups.bbolt import DamagedDatabaseError, Database
 from clusters.backups.contents import iter_revisions, read_length_prefixed
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.protobuf import decode_varint
-from clusters.core.repair.copies import EXAMPLES, Relation
+from clusters.core.repair.copies import Relation
 
 _PARTS = 256
 _REVISIONS_PER_CHUNK = 100_000
@@ -158,16 +158,13 @@ class KeyHistory:
 
 @dataclass(kw_only=True, slots=True)
 class KeyDifference:
-    """The counts of `Difference`, and some of the keys that they count."""
+    """The counts of `Difference`."""
 
     relation: Relation
     only_newer: int = 0
     only_older: int = 0
     differing: int = 0
     unconfirmed: int = 0
-    newer_keys: list[str] = field(default_factory=list)
-    older_keys: list[str] = field(default_factory=list)
-    differing_keys: list[str] = field(default_factory=list)
 
 
 def compare_histories(
@@ -186,7 +183,10 @@ def compare_histories(
         later = newer.read(part, after=older.revision)
         now = _live(then | later)
         if now != old:
-            _count(found, part, (newer, now), (older, old))
+            added = len(now.keys() - old.keys())
+            found.only_newer += added
+            found.only_older += len(old.keys() - now.keys())
+            found.differing += len(now.items() - old.items()) - added
         if found.relation is Relation.DIVERGED:
             continue
         if not is_hidden:
@@ -206,24 +206,6 @@ def compare_histories(
 
 def _live(table: _Table) -> _Table:
     return {k: v for k, v in table.items() if v} if 0 in table.values() else table
-
-
-def _count(found: KeyDifference, part: int, *sides: tuple[KeyHistory, _Table]) -> None:
-    (_, now), (_, old) = sides
-    only = (now.keys() - old.keys(), old.keys() - now.keys())
-    found.only_newer += len(only[0])
-    found.only_older += len(only[1])
-    differing = {name for name, _ in now.items() - old.items()} - only[0]
-    found.differing += len(differing)
-    for (history, _), names, keys in (
-        (sides[0], only[0], found.newer_keys),
-        (sides[1], only[1], found.older_keys),
-        (sides[1], differing, found.differing_keys),
-    ):
-        if names and len(keys) < EXAMPLES:
-            places = history.read_places(part)
-            some = [*names][: EXAMPLES - len(keys)]
-            keys.extend(history.read_key(places[name]) for name in some)
 
 
 def _iter_contradictions(

@@ -5,7 +5,9 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from clusters.backups.key_history import KeyHistory, Write
-from clusters.core.repair.copies import EXAMPLES, Loss, LostKeys
+from clusters.core.repair.copies import Loss, LostKeys
+
+_EXAMPLES = 3
 
 
 class _Lost(NamedTuple):
@@ -29,7 +31,7 @@ def count_loss(kept: KeyHistory, others: Sequence[KeyHistory]) -> Loss:
             counts[lost.kind] = LostKeys(total + 1, (), is_exact and lost.is_certain)
             first[lost.kind].append(lost)
         for some in first.values():
-            some[:] = heapq.nsmallest(EXAMPLES, some, _get_order)
+            some[:] = heapq.nsmallest(_EXAMPLES, some, _get_order)
     for kind, some in first.items():
         keys = tuple(one.history.read_key(one.write.place) for one in some)
         counts[kind] = counts[kind]._replace(examples=keys)

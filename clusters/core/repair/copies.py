@@ -10,8 +10,6 @@ from clusters.core.external.members import ExternalMember
 from clusters.core.text import NOTHING, Text, say, say_count
 
 FINGERPRINT_LENGTH = 12
-DIFFERING = "differing"
-EXAMPLES = 3
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -97,9 +95,8 @@ class Difference:
 
     The counts are of current keys. `unconfirmed` are those of `older` that `newer`
     neither has nor has rewritten since; they are counted only for CANNOT_TELL.
-    `examples` has some of the keys that only one has, by its fingerprint, and some that
-    are DIFFERING. With `is_own_history`, `older` is of a member that has run in the
-    history of `newer`, so the unconfirmed keys have been deleted.
+    With `is_own_history`, `older` is of a member that has run in the history of
+    `newer`, so those keys have been deleted.
     """
 
     newer: str
@@ -110,7 +107,6 @@ class Difference:
     differing: int = 0
     unconfirmed: int = 0
     is_own_history: bool = False
-    examples: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
 
     def describe(self, newer: str, older: str) -> Text:
         """Say it in words, given the names of the copies."""
@@ -129,52 +125,15 @@ class Difference:
                 count=self.unconfirmed,
                 **names,
             )
-        return join_sentences(
-            verdict,
-            self._describe_keys(newer, self.only_newer, self.newer),
-            self._describe_keys(older, self.only_older, self.older),
-            self._describe_deletes(newer, older),
-            self._describe_differing(),
+        counts = say(
+            "Keys only in {name}: {only_newer}. Only in {other}: {only_older}. Keys "
+            "whose value or revisions differ: {differing}.",
+            only_newer=self.only_newer,
+            only_older=self.only_older,
+            differing=self.differing,
+            **names,
         )
-
-    def _describe_deletes(self, newer: str, older: str) -> Text:
-        """The copy that has more keys can be the one that has lost a write."""
-        if self.relation is Relation.CONTAINS and self.only_older:
-            return say(
-                "{name} has deleted these, so keeping {other} brings them back.",
-                name=newer,
-                other=older,
-            )
-        if self.relation is Relation.DIVERGED and (self.only_newer or self.only_older):
-            return say("A key that only one has may have been deleted in the other.")
-        return NOTHING
-
-    def _describe_differing(self) -> Text:
-        count = self.differing
-        if not (keys := self._list_examples(DIFFERING, count)):
-            return say("Keys whose value or revisions differ: {count}.", count=count)
-        return say(
-            "Keys whose value or revisions differ: {count} ({examples}).",
-            count=count,
-            examples=keys,
-        )
-
-    def _list_examples(self, which: str, count: int) -> str:
-        return _format_examples(self.examples.get(which, ()), count)
-
-    def _describe_keys(self, name: str, count: int, fingerprint: str) -> Text:
-        if not (keys := self._list_examples(fingerprint, count)):
-            return say("Keys only in {name}: {count}.", name=name, count=count)
-        return say(
-            "Keys only in {name}: {count} ({examples}).",
-            name=name,
-            count=count,
-            examples=keys,
-        )
-
-
-def _format_examples(keys: tuple[str, ...], count: int) -> str:
-    return ", ".join(keys + ("…",) * (0 < len(keys) < count))
+        return join_sentences(verdict, counts)
 
 
 class LostKeys(NamedTuple):
@@ -185,7 +144,7 @@ class LostKeys(NamedTuple):
     is_exact: bool = True
 
     def describe(self, amount: Text) -> Text:
-        examples = _format_examples(self.examples, self.total)
+        examples = ", ".join(self.examples + ("…",) * (len(self.examples) < self.total))
         text = say("{amount} ({examples})", amount=amount, examples=examples)
         return text if self.is_exact else say("up to {amount}", amount=text)
 

@@ -174,9 +174,9 @@ def format_origin(plan: Plan, facts: Facts) -> str:
 
 def list_given_up(plan: Plan, facts: Facts) -> dict[str, DataCopy]:
     """Return the machines' and files' data that the kept data does not cover."""
-    found = {one.name: one.data for one in plan.losses if one.data} | {
-        **facts.snapshots
-    }
+    # A choice without steps is refused later, as for a member that it cannot read.
+    machines = plan.losses if plan.steps or not plan.losses else facts.machines
+    found = {one.name: one.data for one in machines if one.data} | {**facts.snapshots}
     covers = facts.comparison.covers
     return {name: one for name, one in found.items() if not covers(plan.kept.data, one)}
 

@@ -459,7 +459,10 @@ class Incident:
         readable = [disk for disk in disks if disk.is_readable]
         lost = {write for disk in readable for write in disk.writes} - {*kept.writes}
         amount = {0: "no key", 1: "1 key"}.get(len(lost), f"{len(lost)} keys")
-        if len(readable) < len(disks):
+        is_unread = any(
+            not m.has_shell and m.state is State.ANSWERS for m in facts.machines
+        )
+        if len(readable) < len(disks) or (is_unread and plan.losses and not plan.steps):
             amount = (
                 f"an unknown number of keys, and of the data that was read {amount}"
             )
