@@ -96,16 +96,17 @@ def test_a_second_cluster_fails_the_check_and_each_choice_states_its_loss(operat
         "Loses 2 keys (/new/0, /new/1) and 1 changed value (/a/0) and 1 delete, whose "
         "key comes back (/a/1)."
     )
-    assert "has a new ID" in operator.repair(
-        members, *shlex.split(options["m2"]["flags"])
-    )
-    operator.give_up("/new/")
+    output = operator.repair(members, *shlex.split(options["m1"]["flags"]))
+    assert "\nLoses 8 keys (/behind/0" in output
+    assert "new ID" not in output
+    operator.give_up("/behind/")
+    operator.give_up("/a/1")
 
     restart_empty(m3)  # with its first settings, so as a member of the first cluster
     document, steps = read_plan(operator, [m3])
     assert steps == "stop m3, remove m3, join m3"
-    assert [one["keys"] for one in document["machines"]][1:] == [13, 13]
-    operator.run([m3], "--keep=m3", "--give-up=m1@1", code=3)
+    assert [one["keys"] for one in document["machines"]][1:] == [6, 6]
+    operator.run([m3], "--keep=m3", code=3)
     assert "new ID" not in operator.repair([m3])
     assert_well_after_reboots(operator)
 
