@@ -22,7 +22,6 @@ def find_data(member):
 def stop(*members):
     for member in members:
         member.process.terminate()
-    for member in members:
         member.process.wait()
 
 
