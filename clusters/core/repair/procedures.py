@@ -305,10 +305,10 @@ def _start_majority_step(machines: Machines) -> ManualStep:
         "start",
         say("If a majority has its data, restore nothing"),
         say(
-            "If the data of at least {count} members equals the data that you keep, "
-            "and has one cluster ID, start only those. Once they serve, end here, and "
-            "get the steps again for any other member. Otherwise keep all members off, "
-            "and go on.",
+            "If at least {count} members have data equal to the one that you keep, one "
+            "cluster ID, and no note of damage, start only those. Then go to the last "
+            "step, which shows how to bring back any other member. Otherwise keep all "
+            "members off, and go on.",
             count=len(names) // 2 + 1,
         ),
         steps.start_scripts(machines, names),
