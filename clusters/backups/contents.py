@@ -168,7 +168,8 @@ def read_applied_state(database: Database) -> AppliedState:
 
     return AppliedState(
         index=_read_int(meta, b"consistent_index"),
-        version=tuple(map(int, version.split(".")[:-1])),
+        # A new cluster records 3.0 until its members have agreed on their version.
+        version=() if version == "3.0.0" else tuple(map(int, version.split(".")[:-1])),
         members=read_ids(b"members"),
         removed=read_ids(b"members_removed"),
         listed=read_members(database),

@@ -38,6 +38,7 @@ from clusters.core.closing import Closing
 from clusters.core.diagnose.raft_files import RaftFiles
 from clusters.core.diagnose.wal_facts import with_wal_facts
 from clusters.core.errors import BackendError, SpecError
+from clusters.core.repair.compared_files import ComparedFiles
 from clusters.core.repair.copies import (
     FINGERPRINT_LENGTH,
     Comparison,
@@ -46,7 +47,6 @@ from clusters.core.repair.copies import (
     Loss,
     Relation,
 )
-from clusters.core.repair.fingerprints import ComparedFiles
 from clusters.core.text import NOTHING, Text, quote, say
 from clusters.disk import describe_os_error
 from clusters.etcd.raft_files import format_commit

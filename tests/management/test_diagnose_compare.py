@@ -1,4 +1,4 @@
-"""`etcdpanel diagnose FILE FILE…`: relations, counts, roles and exit codes."""
+"""`etcdpanel diagnose FILE FILE…`: relations, counts, choices and exit codes."""
 
 import hashlib
 import json
@@ -74,11 +74,6 @@ def compare(*paths):
     return code, json.loads(out)
 
 
-def list_roles(option):
-    words = option["command"].split("'")[1].split()
-    return [word.rsplit(":", 2)[0] for word in words]
-
-
 COUNTS = ("only_newer", "only_older", "differing", "unconfirmed")
 # The newer history and its compaction, the older one, their relation and COUNTS
 CASES = {
@@ -116,15 +111,13 @@ def test_after_a_restore_a_rewritten_key_confirms_nothing():
     assert (code, pair["relation"], pair["unconfirmed"]) == (5, "cannot_tell", 1)
 
 
-def test_each_option_gives_every_file_a_role():
+def test_the_option_that_gives_up_the_least_comes_first():
     histories = {"m1.data": "a b c", "m2": "a b", "m3": "", "m4": "a x"}
     paths = [write(*one) for one in histories.items()]
     _, report = compare(*paths, shutil.copy("m1.data", "m5"))
     best, *others = report["options"]
     assert (best["keep"], best["gives_up"], len(others)) == ("m1.data", ["m4"], 2)
-    assert list_roles(best) == ["m1:keep", "m2:older", "m3:stale", "m4:drop", "m5:keep"]
-    digest = hashlib.sha256(Path("m4").read_bytes()).hexdigest()
-    assert f"m4:drop:3:{digest[:12]}" in best["command"]
+    assert best["command"] == ""
 
 
 def test_the_text_names_the_keys_that_would_be_lost():
@@ -140,7 +133,7 @@ def test_redaction_hides_keys_and_file_names(flags):
     paths = write("payroll", "a salary=planted"), write("staff", "a bonus")
     _, out, err = diagnose(*paths, "--redact", *flags)
     assert "file-2" in out
-    secrets = (*paths, "salary", "bonus", "planted", "FINGERPRINTS")
+    secrets = (*paths, "salary", "bonus", "planted")
     assert not [word for word in secrets if word in out + err]
 
 
@@ -158,7 +151,7 @@ def test_a_damaged_file_must_be_given_up(damage):
     bad.write_bytes(DAMAGE[damage](bad.read_bytes()))
     code, report = compare(write("good", "a b"), bad)
     (option,) = report["options"]
-    assert (code, list_roles(option)) == (5, ["good:keep", "bad:drop"])
+    assert (code, option["keep"], option["gives_up"]) == (5, "good", ["bad"])
     assert "The data of bad cannot be read." in option["losses"][1]
     assert option["loss"].startswith("Loses an unknown number of keys")
     assert diagnose(bad, "--compare")[0] == 1
@@ -177,7 +170,7 @@ def test_an_archive_is_unpacked_and_has_its_own_fingerprint(mode):
     code, report = compare("m1.data", write("old", "a b"))
     digest = hashlib.sha256(Path("m1.data").read_bytes()).hexdigest()
     assert (code, report["files"][0]["fingerprint"]) == (0, digest[:12])
-    assert list_roles(report["options"][0]) == ["m1:keep", "old:older"]
+    assert report["options"][0]["keep"] == "m1.data"
 
 
 def extend(rng, history, count):

@@ -26,7 +26,7 @@ from clusters.backups.database_search import find_database
 from clusters.backups.private_copy import PrivateCopy
 from clusters.backups.unpacking import Unpacker
 from clusters.core.errors import BackendError, field_error
-from clusters.core.repair.fingerprints import ComparedFiles
+from clusters.core.repair.compared_files import ComparedFiles
 from clusters.core.repair.restore_scripts import subshell
 from clusters.core.repair.wal_scripts import APPLY_WAL
 from clusters.core.text import quote, say

@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
-from clusters.core.repair.fingerprints import ComparedFiles, Option
+from clusters.core.repair.compared_files import ComparedFiles, Option
 from clusters.core.text import say
 from clusters.management.diagnose.document import DocumentBuilder
 from clusters.management.diagnose.lines import Document, wrap
@@ -16,7 +16,7 @@ from clusters.management.tables import format_table
 def build_comparison(
     compared: ComparedFiles, builder: DocumentBuilder
 ) -> dict[str, Any]:
-    """With redaction, files are numbered, and the lines to export are left out."""
+    """With redaction, files are numbered."""
     is_redacted, copies = builder.redactor is not None, compared.copies
     names = {p: f"file-{n}" if is_redacted else p for n, p in enumerate(copies, 1)}
 
@@ -30,7 +30,7 @@ def build_comparison(
             "loss": losses[0],
             "lost": comparison.count_loss(copies[kept], given_up.values()),
             "losses": losses if given_up else [],
-            "command": "" if is_redacted else option.command,
+            "command": "",  # released; a choice no longer needs one
         }
 
     notes = [one.describe_doubt(names[path]) for path, one in copies.items()]
@@ -95,5 +95,3 @@ def comparison_lines(document: Document) -> Iterator[str]:
     for option in options:
         yield from ("", _("To keep the data of %s:") % option["keep"])
         yield from wrap(option["loss"], "  - ", "    ")
-        if option["command"]:
-            yield f"    {option['command']}"

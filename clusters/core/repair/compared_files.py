@@ -1,44 +1,18 @@
-"""The result of comparing files, as the variable that the manual scripts check.
+"""The result of comparing files, and what keeping each gives up."""
 
-Each word of FINGERPRINTS is NAME:ROLE:REVISION:FINGERPRINT.
-"""
-
-import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from enum import StrEnum
 from itertools import combinations
 from typing import NamedTuple
 
 from clusters.core.repair.copies import Comparison, DataCopy, Difference
 
-FOLDER, SUFFIX = "etcd-repair", ".data"
-
-
-class Role(StrEnum):
-    """What scripts may do with a file's data. Any of them may be set aside.
-
-    KEEP can be restored, and KEEP and OLDER can be started. STALE is contained in the
-    kept data like OLDER, but Raft could prefer it. DROP is given up.
-    """
-
-    KEEP = "keep"
-    OLDER = "older"
-    STALE = "stale"
-    DROP = "drop"
-
 
 class Option(NamedTuple):
-    """A file to keep, the files that this gives up, and the line that says so."""
+    """A file to keep, and the files that this gives up."""
 
     kept: str
     given_up: tuple[str, ...]
-    command: str
-
-
-def as_word(name: str) -> str:
-    """Return a name that is safe in a file's name and in FINGERPRINTS."""
-    return re.sub(r"[^\w.-]|^[.-]", "_", name, flags=re.ASCII)
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,22 +48,6 @@ class ComparedFiles:
         return sorted(options.values(), key=lambda option: len(option.given_up))
 
     def _build_option(self, kept: str) -> Option:
-        words, given_up = list[str](), list[str]()
-        for path, data in self.copies.items():
-            role = self._find_role(self.copies[kept], data)
-            is_source = path == kept and role is Role.DROP
-            name = as_word(path.rstrip("/").rpartition("/")[2].removesuffix(SUFFIX))
-            words += (
-                f"{name}:{one}:{data.revision}:{data.fingerprint}"
-                for one in [role] + [Role.KEEP] * is_source
-            )
-            given_up += [path] * (role is Role.DROP)
-        return Option(kept, tuple(given_up), f"export FINGERPRINTS='{' '.join(words)}'")
-
-    def _find_role(self, kept: DataCopy, data: DataCopy) -> Role:
-        if not self.comparison.covers(kept, data):
-            return Role.DROP
-        if self.comparison.are_equal(kept.fingerprint, data.fingerprint):
-            return Role.KEEP
-        is_stale = data.would_override(kept) or not data.can_start
-        return Role.STALE if is_stale else Role.OLDER
+        covers, data = self.comparison.covers, self.copies[kept]
+        given_up = (path for path, one in self.copies.items() if not covers(data, one))
+        return Option(kept, tuple(given_up))
