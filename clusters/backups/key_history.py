@@ -98,21 +98,26 @@ class KeyHistory:
     def read_places(self, part: int) -> _Table:
         return self._merge(self._chunks, part, 2)
 
-    def read_writes(self, part: int) -> tuple[dict[int, Write], set[tuple[int, ...]]]:
-        """Return each key's last write, and the key, digest and revision of all."""
-        before, known = self.origin.read_writes(part) if self.origin else ({}, set())
+    def read_writes(self, part: int) -> dict[int, Write]:
+        """Return each key's last write."""
+        before = self.origin.read_writes(part) if self.origin else {}
         # A key of the restored file that has no record here has been deleted.
         last = {
             name: Write(0, 0, self.compacted if one.digest else one.revision)
             for name, one in before.items()
         }
-        for numbers in self._iter_numbers(self._chunks, part):
-            names, digests, places, revisions = (
-                numbers[column::_COLUMNS] for column in range(_COLUMNS)
-            )
-            last.update(zip(names, map(Write, digests, places, revisions), strict=True))
-            known.update(zip(names, digests, revisions, strict=True))
-        return last, known
+        tables = [self._merge(self._chunks, part, n) for n in range(1, _COLUMNS)]
+        writes = map(Write, *(table.values() for table in tables))
+        return last | dict(zip(tables[0], writes, strict=True))
+
+    def list_lacking(self, part: int, writes: dict[int, Write]) -> set[int]:
+        """Return the keys whose write is nowhere in its history."""
+        wanted = {(name, one.digest, one.revision) for name, one in writes.items()}
+        for one in self._iter_numbers(self._chunks, part):
+            columns = (one[column::_COLUMNS] for column in (0, 1, 3))
+            wanted.difference_update(zip(*columns, strict=True))
+        names = {name for name, _, _ in wanted}
+        return names & self.origin.list_lacking(part, writes) if self.origin else names
 
     def may_have_forgotten(self, revision: int) -> bool:
         """Return whether a compaction can have removed a write of that revision."""

@@ -45,17 +45,17 @@ def _get_order(lost: _Lost) -> tuple[int, int]:
 def _iter_lost(
     kept: KeyHistory, other: KeyHistory, part: int
 ) -> Iterator[tuple[int, _Lost]]:
-    (now, known), (last, _) = kept.read_writes(part), other.read_writes(part)
-    for name in now.keys() | last.keys():
-        own, write = now.get(name), last.get(name)
-        if write and (name, write.digest, write.revision) not in known:
-            is_certain = not kept.may_have_forgotten(write.revision)
-            if write.digest:
-                kind = "values" if own and own.digest else "keys"
-                yield name, _Lost(kind, other, write, is_certain)
-            elif own and own.digest:
-                yield name, _Lost("deletes", kept, own, is_certain)
-        elif not write and own and own.digest:
-            created, _ = kept.read_creation(own.place)
-            if other.may_have_forgotten(created):
-                yield name, _Lost("deletes", kept, own, is_certain=False)
+    now = {name: one for name, one in kept.read_writes(part).items() if one.digest}
+    last = other.read_writes(part)
+    for name in kept.list_lacking(part, last):
+        write = last[name]
+        is_certain = not kept.may_have_forgotten(write.revision)
+        if write.digest:
+            kind = "values" if name in now else "keys"
+            yield name, _Lost(kind, other, write, is_certain)
+        elif name in now:
+            yield name, _Lost("deletes", kept, now[name], is_certain)
+    for name in now.keys() - last.keys():
+        created, _ = kept.read_creation(now[name].place)
+        if other.may_have_forgotten(created):
+            yield name, _Lost("deletes", kept, now[name], is_certain=False)

@@ -107,3 +107,20 @@ def test_a_folder_of_a_restored_3_4_member_lists_no_former_one(flags, tmp_path):
         stop(m1)
         text = diagnose(find_data(m1), "--json")[1]
         assert [text.count(member.peer_url) for member in etcd.members] == [1, 0, 1]
+
+
+def test_data_with_only_users_is_kept_before_empty_data_and_after_keys(tmp_path):
+    files = [str(tmp_path / name) for name in ("empty", "users", "keys")]
+    changes = (
+        ("lease", "grant", "900"),
+        ("user", "add", "app:secret"),
+        ("put", "a", "1"),
+    )
+    with running_etcd(tmp_path) as etcd:
+        for file, change in zip(files, changes, strict=True):
+            etcd.etcdctl(*change)
+            etcd.etcdctl("snapshot", "save", file)
+    for count in (2, 3):
+        code, report = compare(*files[:count])
+        assert [one["keep"] for one in report["options"]] == [files[count - 1]]
+        assert code == 0

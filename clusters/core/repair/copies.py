@@ -133,7 +133,17 @@ class Difference:
             differing=self.differing,
             **names,
         )
-        return join_sentences(verdict, counts)
+        return join_sentences(verdict, counts, self.describe_deletes(older))
+
+    def describe_deletes(self, older: str) -> Text:
+        if not (self.is_own_history and self.unconfirmed):
+            return NOTHING
+        return say(
+            "Keys that only {name} still has count as deleted, because it has run in "
+            "this cluster: {count}. A compaction has removed the deletes.",
+            name=older,
+            count=self.unconfirmed,
+        )
 
 
 class LostKeys(NamedTuple):

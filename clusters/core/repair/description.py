@@ -90,13 +90,8 @@ def list_warnings(
 def _list_assumed_deletes(kept: str, facts: Facts) -> Iterator[Text]:
     for one in facts.machines:
         found = one.data and facts.comparison.find(kept, one.data.fingerprint)
-        if found and found.newer == kept and found.is_own_history and found.unconfirmed:
-            yield say(
-                "Keys that only {name} still has count as deleted, because it has run "
-                "in this cluster: {count}. A compaction has removed the deletes.",
-                name=one.name,
-                count=found.unconfirmed,
-            )
+        if found and found.newer == kept and (text := found.describe_deletes(one.name)):
+            yield text
 
 
 def list_next_steps(
