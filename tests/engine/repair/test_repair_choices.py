@@ -102,11 +102,15 @@ def test_a_second_cluster_fails_the_check_and_each_choice_states_its_loss(operat
     operator.give_up("/behind/")
     operator.give_up("/a/1")
 
-    restart_empty(m3)  # with its first settings, so as a member of the first cluster
+    restart_empty(m3)  # it takes its former ID, and fails for want of its log
+    assert read_plan(operator, [m3])[0]["plan"]["loss"] == "Loses no key."
+    operator.reinstall(m3)  # with its first settings, as a member of the first cluster
+    start(m3)
+    until(lambda: m3.machine.succeeds("find /var/lib/etcd | grep -q /wal/0"))
     document, steps = read_plan(operator, [m3])
     assert steps == "stop m3, remove m3, join m3"
     assert [one["keys"] for one in document["machines"]][1:] == [6, 6]
-    operator.run([m3], "--keep=m3", code=3)
+    assert "No key was ever written to m3" in operator.run([m3], "--keep=m3", code=3)
     assert "new ID" not in operator.repair([m3])
     assert_well_after_reboots(operator)
 
