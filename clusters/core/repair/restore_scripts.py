@@ -2,6 +2,10 @@
 
 Each runs in a subshell that stops at the first error, so it can be pasted. None deletes
 data. They work inside the data directory, which may be a mount point.
+
+`repair` uses the same lines. The restored data gets the name $new only when it is
+complete, and two renames then put it in place. So after any interruption, either
+`member` exists, or $new can become it.
 """
 
 from collections.abc import Sequence
@@ -17,6 +21,16 @@ _TLS_VARIABLES = ("ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY")
 REQUIRE_STOPPED = (
     '[ ! -f "$data/member/snap/db" ] || flock -n "$data/member/snap/db" true ||',
     '  fail "etcd still uses $data. Stop it, then repeat this step."',
+)
+# It sets the data aside as $old, and puts $new in its place.
+SWITCH = (
+    *REQUIRE_STOPPED,
+    "trap '' HUP INT TERM PIPE",
+    'if [ -e "$data/member" ]; then',
+    '  [ ! -e "$old" ] || fail "$old exists. Move it away, then repeat this step."',
+    '  mv -T "$data/member" "$old"',
+    "fi",
+    'mv -T "$new" "$data/member"',
 )
 
 
@@ -49,7 +63,7 @@ def prepare_script(
 ) -> str:
     """Restore next to the current data, under a name that marks it as complete last.
 
-    The lines `locate` set $data. `command` is the restore program and its flags.
+    The lines `locate` set $data.
     """
     return subshell(
         *locate,
@@ -64,17 +78,24 @@ def prepare_script(
     )
 
 
-def restore_lines(file: str, command: Sequence[str]) -> tuple[str, ...]:
-    """Restore the file as $new, for the owner of $data/member."""
+def restore_lines(file: str, command: Sequence[str], *additions: str) -> list[str]:
+    """Restore the file as $new, for the owner of $data/member, or else for $user.
+
+    `command` is the program and its flags. The lines `additions` can add to $restored.
+    """
     program, *flags = command
-    return (
-        'work=$(mktemp -d "$new.incomplete.XXXXXX")',
+    return [
+        'work=$(mktemp -d "$new.incomplete.XXXXXX"); restored="$work/data/member"',
+        "log=$(",
         f'{program} snapshot restore {file} --data-dir="$work/data" \\',
-        " \\\n".join(f"  {flag}" for flag in flags),
-        'chown -R "$(stat -L -c %u:%g "$data/member")" "$work/data"',
-        'mv -T "$work/data/member" "$new"',
+        *(f"  {flag} \\" for flag in flags),
+        """  2>&1) || fail "$(printf '%s\\n' "$log" | tail -n 1)\"""",
+        *additions,
+        'owner=$(stat -Lc %u:%g "$data/member" 2>/dev/null) || owner="${user:?}:"',
+        'chown -R "$owner" "$restored"; sync -f "$work"',
+        'mv -T "$restored" "$new"',
         'rmdir "$work/data" "$work"',
-    )
+    ]
 
 
 def stop_script(installer: Installer, locate: Sequence[str]) -> str:
@@ -106,12 +127,7 @@ def _swap(locate: Sequence[str], *first: str, incoming: str, outgoing: str) -> s
         f'new="$data/{incoming}"',
         f'old="$data/{outgoing}"',
         '[ -d "$new" ] || fail "$new is missing: this step is done, or not due yet."',
-        *REQUIRE_STOPPED,
-        'if [ -e "$data/member" ]; then',
-        '  [ ! -e "$old" ] || fail "$old exists. Move it away, then repeat this step."',
-        '  mv -T "$data/member" "$old"',
-        "fi",
-        'mv -T "$new" "$data/member"',
+        *SWITCH,
     )
 
 

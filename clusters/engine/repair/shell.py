@@ -27,7 +27,7 @@ _BECOME_ROOT = (
 )
 # A request is a script on one line, then chunks of its input, each after its size. The
 # answer is the script's output, then the mark with its exit code and last errors.
-_SERVE = r"""unset TMOUT; cd /
+SERVE = r"""unset TMOUT; cd /
 if [ -t 0 ] || [ -t 1 ]; then echo "$mark terminal"; exit; fi; echo "$mark"
 receive() {
   while read -r size && [ "$size" != 0 ]; do
@@ -113,7 +113,7 @@ class _Connection:
     def log_in(self) -> None:
         if self._is_root:
             return
-        serve = base64.b64encode(b"mark=%s\n%s" % (self._mark, _SERVE.encode()))
+        serve = base64.b64encode(b"mark=%s\n%s" % (self._mark, SERVE.encode()))
         self._send(_BECOME_ROOT.encode() % serve)
         for _ in self._read_until(self._mark):
             """Login scripts can print before the mark."""
