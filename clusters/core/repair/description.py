@@ -118,13 +118,13 @@ def list_next_steps(
         if names := (missing if plan.names(StepKind.RESTORE) else gone):
             yield say(
                 "Keep etcd off on {names}: old members could form a second cluster. To "
-                "add one that returns, run this again with its --ssh.",
+                "add one that returns, run this again with its --ssh or --shell.",
                 names=", ".join(names),
             )
     if missing and not plan.names(StepKind.RESTORE):
         yield say(
             "Not seen to serve, and not repaired: {names}. Give their endpoints, and "
-            "their machines with --ssh.",
+            "their machines with --ssh or --shell.",
             names=", ".join(missing),
         )
 

@@ -37,7 +37,10 @@ def _flags(flag: str, names: Iterable[str], suffix: str = "") -> str:
 def no_data() -> ConflictError:
     return _refuse(
         say("No machine has readable data."),
-        say("Give the other machines with --ssh, or a snapshot with --snapshot FILE."),
+        say(
+            "Give the other machines with --ssh or --shell, or a snapshot with "
+            "--snapshot FILE."
+        ),
     )
 
 
@@ -61,14 +64,17 @@ def needs_shell(names: Sequence[str]) -> ConflictError:
             "These members answer, and must be compared and stopped: {names}.",
             names=", ".join(names),
         ),
-        say("Add {flags}.", flags=_flags("--ssh", names, "=DESTINATION")),
+        say(
+            "Add {flags}, or their --shell.",
+            flags=_flags("--ssh", names, "=DESTINATION"),
+        ),
     )
 
 
 def needs_machine() -> ConflictError:
     return _refuse(
         say("There is no machine to restore onto."),
-        say("Give each machine that is left or new with --ssh MEMBER=DESTINATION."),
+        say("Give each machine that is left or new with --ssh, --shell or --local."),
     )
 
 
@@ -80,8 +86,8 @@ def may_be_quorum(names: Sequence[str]) -> ConflictError:
             names=", ".join(names),
         ),
         say(
-            "Give their machines with --ssh. If one is gone and will stay off, also if "
-            "a new machine has its name, add {flags}.",
+            "Give their machines with --ssh or --shell. If one is gone and will stay "
+            "off, also if a new machine has its name, add {flags}.",
             flags=_flags("--lost", names),
         ),
     )
@@ -96,7 +102,7 @@ def blocks_joining(names: Sequence[str]) -> ConflictError:
         ),
         say(
             "If they serve, add their endpoints or --cluster. Otherwise give their "
-            "machines with --ssh, or remove them with {flags}.",
+            "machines with --ssh or --shell, or remove them with {flags}.",
             flags=_flags("--lost", names),
         ),
     )
@@ -155,7 +161,7 @@ def other_member(name: str, destination: str, found: str) -> ConflictError:
             other=found,
             name=name,
         ),
-        say("Correct its --ssh."),
+        say("Correct its --ssh, --shell or --local."),
     )
 
 

@@ -93,7 +93,8 @@ class Runner:
                 say("The members' hashes differ, or their revision has gone back."),
                 code="repair_unverified",
                 advice=say(
-                    "Run this again, with --ssh for every member, to compare them."
+                    "Run this again, with --ssh or --shell for every member, to "
+                    "compare them."
                 ),
             )
         self._require_one_cluster()
@@ -111,9 +112,9 @@ class Runner:
                 ),
                 code="repair_unverified",
                 advice=say(
-                    "Stop the clients that write. Then run this again with --ssh for "
-                    "every member and without --lost, to compare the two. If those "
-                    "endpoints belong to an unrelated cluster, leave them out."
+                    "Stop the clients that write. Then run this again with --ssh or "
+                    "--shell for every member and without --lost, to compare the two. "
+                    "If those endpoints belong to an unrelated cluster, leave them out."
                 ),
             )
 
