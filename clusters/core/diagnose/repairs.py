@@ -12,7 +12,7 @@ from clusters.core.advice.members import (
 from clusters.core.diagnose.observation import Observation
 from clusters.core.diagnose.report import Repair, Report
 from clusters.core.errors import field_error
-from clusters.core.external.incidents import Incident, IncidentKind
+from clusters.core.external.incidents import Incident, IncidentKind, warn_of_serving
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.snapshots import detect_application
 from clusters.core.external.summary import is_silent
@@ -129,12 +129,9 @@ def _repair_members(
             is_named = one.member_id in source.damaged
             serves = one.member_id in seen.serving
             if one.kind == IncidentKind.MEMBER_DAMAGED and serves and not is_named:
-                warning = say(
-                    "{name} is serving. Continue only if you know that its data is "
-                    "damaged.",
-                    name=one.member,
+                repair = repair._replace(
+                    notes=(warn_of_serving(one.member), *repair.notes)
                 )
-                repair = repair._replace(notes=(warning, *repair.notes))
             yield repair
     for url in urls:
         incident = Incident(IncidentKind.NOT_JOINED, url)

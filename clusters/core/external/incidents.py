@@ -83,11 +83,7 @@ def describe_cure(incident: Incident, facts: ClusterHealthFacts) -> Text:
                 "Replace the data of {name} with a copy from the others.", name=name
             )
             if name in damaged
-            else say(
-                "{name} is serving. Continue only if you know that its data is "
-                "damaged.",
-                name=name,
-            ),
+            else warn_of_serving(name),
             IncidentKind.NOT_JOINED: say(
                 "{name} is not a voting member yet.", name=name
             ),
@@ -100,6 +96,13 @@ def describe_cure(incident: Incident, facts: ClusterHealthFacts) -> Text:
             say("Compare the members' data before you start, stop or replace any."),
         )
     return join_sentences(who if down else NOTHING, cure)
+
+
+def warn_of_serving(name: str) -> Text:
+    return say(
+        "{name} is serving. Continue only if you know that its data is damaged.",
+        name=name,
+    )
 
 
 def _describe_outage(incident: Incident, down: Sequence[str]) -> Text:

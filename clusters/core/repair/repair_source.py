@@ -20,7 +20,6 @@ class RepairSource:
     members: Sequence[ExternalMember]
     answering: Mapping[str, int] = field(default_factory=dict)
     endpoints: Sequence[str] = ()
-    cluster_id: str = ""
     version: str = ""
     highest_revision: int = 0
     application: str = ""
@@ -50,7 +49,6 @@ class RepairSource:
             members=survey.members,
             answering=revisions,
             endpoints=[answer.url for answer in answers],
-            cluster_id=as_hex(survey.cluster_id) if survey.cluster_id else "",
             version=next(filter(None, versions), ""),
             highest_revision=max(revisions.values(), default=0),
             application=application,

@@ -16,6 +16,7 @@ from clusters.core.external.incidents import (
     find_conflict,
     find_incident,
     is_voter_down,
+    warn_of_serving,
 )
 from clusters.core.external.members import ExternalMember, member_specs, with_former
 from clusters.core.external.snapshots import OPENSHIFT, recorded_members
@@ -23,7 +24,7 @@ from clusters.core.health.divergence import COMPARE_FIRST
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
-from clusters.core.repair.manual_steps import REPAIR_NOTES, digest
+from clusters.core.repair.manual_steps import digest
 from clusters.core.repair.procedures import (
     Procedure,
     compare_members,
@@ -69,15 +70,6 @@ class RepairCommandsView:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class RepairChecklist:
-    """The steps, with their notes divided into warnings about data and the rest."""
-
-    commands: RepairCommandsView
-    warnings: tuple[str, ...]
-    general_notes: tuple[str, ...]
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
 class IncidentSummary:
     """Who is down, and the likeliest cure. `key` changes when the incident does."""
 
@@ -94,7 +86,7 @@ def repair_commands(
     keep: str = "",
 ) -> RepairCommandsView:
     """Return the steps; raise ConflictError for a managed cluster, or SpecError."""
-    return RepairPlanner(name).build(installer, data_dir, members, keep).commands
+    return RepairPlanner(name).build(installer, data_dir, members, keep)
 
 
 class RepairPlanner:
@@ -152,7 +144,7 @@ class RepairPlanner:
 
     def build(
         self, installer: str, data_dir: str, members: Sequence[str], keep: str = ""
-    ) -> RepairChecklist:
+    ) -> RepairCommandsView:
         target = RestoreTarget.parse(installer, data_dir)
         conflict = self._find_conflict(members)
         incident = self._find_incident(members, keep)
@@ -172,7 +164,7 @@ class RepairPlanner:
             notes = (*self._name_other_members(incident), *notes)
         if self._differs:
             notes = (Text.from_json(self._differs["what"]), COMPARE_FIRST, *notes)
-        commands = RepairCommandsView(
+        return RepairCommandsView(
             cluster=self._cluster.name,
             incident=incident.kind.value if incident else "",
             title=translate(incident.title) if incident else "",
@@ -183,11 +175,6 @@ class RepairPlanner:
             data_dir=target.data_dir,
             notes=tuple(map(translate, notes)),
             steps=step_views(plan.steps),
-        )
-        return RepairChecklist(
-            commands=commands,
-            warnings=tuple(translate(n) for n in notes if n not in REPAIR_NOTES),
-            general_notes=tuple(translate(n) for n in notes if n in REPAIR_NOTES),
         )
 
     def _describe(self, incident: Incident | None) -> str:
@@ -297,14 +284,11 @@ class RepairPlanner:
                 names=", ".join(sorted(damaged)),
             )
             notes.insert(0, text)
-        is_named = incident.member in damaged
-        if incident.kind == IncidentKind.MEMBER_DAMAGED and not is_named:
-            text = say(
-                "{name} is serving. Continue only if you know that its data is "
-                "damaged.",
-                name=incident.member,
-            )
-            notes.insert(0, text)
+        if (
+            incident.kind == IncidentKind.MEMBER_DAMAGED
+            and incident.member not in damaged
+        ):
+            notes.insert(0, warn_of_serving(incident.member))
         return plan._replace(notes=tuple(notes))
 
     def _for_quorum(self, target: RestoreTarget, chosen: Sequence[str]) -> Procedure:
@@ -369,7 +353,6 @@ class RepairPlanner:
                 if one["status"] == MemberStatus.STARTED
             },
             endpoints=self._connection.endpoints,
-            cluster_id=cluster.etcd_id,
             version=cluster.version,
             highest_revision=RevisionWatermark.from_facts(self._facts).highest_revision,
             application=find_application(str(cluster.pk), cluster),

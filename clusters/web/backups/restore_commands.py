@@ -11,6 +11,7 @@ from django.views.decorators.http import require_safe
 
 from clusters import queries
 from clusters.core.errors import SpecError
+from clusters.core.repair.manual_steps import REPAIR_NOTES
 from clusters.core.repair.restore_targets import INSTALLERS, MAX_PATH_LENGTH
 from clusters.queries.backups.restore_commands import (
     list_restore_members,
@@ -59,18 +60,15 @@ def repair(request: HttpRequest, name: str) -> HttpResponse:
     context |= {"choices": planner.choices, "is_single": planner.serves and not keep}
     template = "external/repair_commands.html"
     try:
-        checklist = planner.build(**chosen)
+        found = planner.build(**chosen)
     except SpecError as error:
         return _render(request, template, context, error)
-    found = checklist.commands
     if "download" in request.GET:
         steps = step_lines(found.notes, found.steps)
         return _download([*command_lines(found.command), *steps])
-    context |= {
-        "found": found,
-        "warnings": checklist.warnings,
-        "general_notes": checklist.general_notes,
-    }
+    general = [note for note in map(translate, REPAIR_NOTES) if note in found.notes]
+    warnings = [note for note in found.notes if note not in general]
+    context |= {"found": found, "warnings": warnings, "general_notes": general}
     return _render(request, template, context)
 
 

@@ -23,7 +23,6 @@ SEEN = RepairSource(
     members=(member(1, "a"), member(2, "it's"), member(3, "c")),
     answering={"1f": 7, "3f": 9},
     endpoints=("https://10.0.0.1:2379", "https://10.0.0.3:2379"),
-    cluster_id="1",
 )
 DEBIAN = RestoreTarget.parse("debian", "")
 SELF_MANAGED = ("k3s", "rke2", "talos")

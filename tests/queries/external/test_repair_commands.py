@@ -264,11 +264,11 @@ def test_the_summary_never_advises_rebuilding_a_member_that_has_come_back(backup
     assert back.key != down.key
 
 
-def test_only_notes_about_data_are_warnings(backup):
+def test_only_notes_about_data_are_warnings(backup, admin_client):
     lose_quorum(6)
-    found = RepairPlanner("a").build("debian", "", ())
-    warnings, general = " ".join(found.warnings), " ".join(found.general_notes)
-    assert "all writes after revision 6" in warnings
+    page = admin_client.get(PATH).context
+    warnings, general = page["warnings"], page["general_notes"]
+    assert "all writes after revision 6" in " ".join(warnings)
     assert str(KEEP_OFF_NOTE) in warnings
-    assert "Save these steps now" in general
-    assert sorted(found.warnings + found.general_notes) == sorted(found.commands.notes)
+    assert general[0].startswith("Save these steps now")
+    assert sorted(warnings + general) == sorted(page["found"].notes)
