@@ -11,6 +11,7 @@ from pathlib import Path
 
 from clusters.pki import certificates
 from tests import dependencies
+from tests.clients.etcd_styles import UNITS, list_styles
 from tests.external_etcd import ExternalEtcd
 from tests.external_repair import programs
 from tests.machines.machine import Machine
@@ -85,14 +86,20 @@ class Member:
     name: str
     url: str
     peer_url: str
+    unit: str = "etcd.service"
+    data_dir: str = ""
 
 
 class InstalledEtcd(ExternalEtcd):
-    """A cluster with mutual TLS throughout, except for debian and systemd."""
+    """A cluster with mutual TLS throughout, except for debian, systemd and styles.
+
+    An `installer` such as "yaml+json+script" gives each member a style of its own.
+    """
 
     def __init__(self, machines, installer: str, line: str, folder: Path) -> None:
         self.installer = installer
-        scheme = "http" if installer in {"debian", "systemd"} else "https"
+        is_plain = installer in {"debian", "systemd"} or "+" in installer
+        scheme = "http" if is_plain else "https"
         members = [
             Member(m, m.name, *(f"{scheme}://{m.address}:{p}" for p in (2379, 2380)))
             for m in machines
@@ -118,10 +125,10 @@ class InstalledEtcd(ExternalEtcd):
         start = (
             "mv /etc/kubernetes/stopped-manifests/* /etc/kubernetes/manifests/"
             if installer == "kubeadm"
-            else "systemctl enable --now --no-block etcd"
+            else "systemctl enable --now --no-block {}"
         )
-        for machine in machines:
-            machine.run(start)
+        for member in members:
+            member.machine.run(start.format(member.unit))
         self.wait_healthy()
 
     def install(self, member: Member) -> None:
@@ -132,8 +139,27 @@ class InstalledEtcd(ExternalEtcd):
         peers = [f"{each.name}={each.peer_url}" for each in self.members]
         if self.installer == "kubeadm":
             self._install_pod(member, ",".join(peers))
+        elif "+" in self.installer:
+            self._install_style(member, ",".join(peers))
         else:
             self._install_unit(member, peers)
+
+    def _install_style(self, member: Member, peers: str) -> None:
+        style = self.installer.split("+")[self.members.index(member)]
+        settings = {
+            "name": member.name,
+            "initial-cluster": peers,
+            "initial-cluster-state": "new",
+            "listen-client-urls": member.url,
+            "advertise-client-urls": member.url,
+            "initial-advertise-peer-urls": member.peer_url,
+            "listen-peer-urls": member.peer_url,
+        }
+        member.data_dir, files = list_styles(settings)[style]
+        member.unit = UNITS.get(style, member.unit)
+        for path, text in files.items():
+            _write(member, path, text)
+        member.machine.run("chmod +x /usr/local/bin/*")
 
     def _install_unit(self, member: Member, peers: list[str]) -> None:
         is_kubespray = self.installer == "kubespray"

@@ -30,6 +30,11 @@ def describe_state(machine: MachineFacts) -> Text:
 def describe_step(step: Step, plan: Plan, facts: Facts) -> Text:
     name = step.name
     text = {
+        StepKind.UNFORCE: say(
+            "Remove force-new-cluster from the settings of {name}. With it, the next "
+            "start would remove the other members.",
+            name=name,
+        ),
         StepKind.STOP: say("Stop and disable etcd on {name}.", name=name),
         StepKind.START: say("Start {name} on its own data.", name=name),
         StepKind.DEFRAGMENT: say("Defragment {name}.", name=name),
@@ -66,6 +71,7 @@ def list_warnings(
     plan: Plan, facts: Facts, installers: Sequence[Installer], *, has_password: bool
 ) -> Iterator[Text]:
     """Yield what the operator must know or do before the steps run."""
+    yield from (one.restarts for one in facts.machines if one.restarts)
     if has_password and all(one.state is not State.SERVES for one in facts.machines):
         yield say("The password is not checked yet, because that needs a quorum.")
     if any(kind == "NOSPACE" for kind, _ in plan.kept.data.alarms):

@@ -6,12 +6,13 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from clusters.core.repair.copies import Comparison, DataCopy
-from clusters.core.text import Text
+from clusters.core.text import NOTHING, Text
 
 
 class StepKind(StrEnum):
     """A change. STOP also disables etcd, and RESTORE and JOIN set old data aside."""
 
+    UNFORCE = "remove_force_new_cluster"
     STOP = "stop"
     START = "start"
     DEFRAGMENT = "defragment"
@@ -36,6 +37,8 @@ class MachineFacts:
     """A machine with a shell, or a member that is known only by its endpoint.
 
     `obstacles` say why a kind of step cannot run on it. `free` is in bytes.
+    With `is_forced`, its settings have force-new-cluster. `restarts` describes a
+    restart loop, in which it counts as STOPPED.
     """
 
     name: str
@@ -46,6 +49,8 @@ class MachineFacts:
     is_enabled: bool = True
     free: int | None = None
     version: tuple[int, ...] = ()
+    is_forced: bool = False
+    restarts: Text = NOTHING
     obstacles: Mapping[StepKind, Text] = field(default_factory=dict)
 
     @property

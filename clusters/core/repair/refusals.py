@@ -165,13 +165,39 @@ def other_member(name: str, destination: str, found: str) -> ConflictError:
     )
 
 
-def other_data(name: str) -> ConflictError:
+def other_data(name: str, path: str, other: str = "") -> ConflictError:
     return _refuse(
         say(
-            "The etcd on {name} does not run on the data that its settings name.",
+            "The etcd on {name} has other data than that in {path}, on which it would "
+            "start.",
             name=name,
+            path=path,
         ),
-        say("Correct the settings, or give --data-dir."),
+        say("Its data is in {path}. Correct its settings, or --data-dir.", path=other)
+        if other
+        else say("Correct its settings, or --data-dir."),
+    )
+
+
+def uncertain_data(name: str, source: str) -> ConflictError:
+    return _refuse(
+        say(
+            "The data directory of {name} cannot be worked out from {path}.",
+            name=name,
+            path=source,
+        ),
+        say("Give it with --data-dir."),
+    )
+
+
+def several_setups(name: str, sources: Sequence[str]) -> ConflictError:
+    return _refuse(
+        say(
+            "Each of these may run etcd on {name}: {paths}.",
+            name=name,
+            paths=", ".join(sources),
+        ),
+        say("Name the member as in --ssh MEMBER=DESTINATION, or mask the unused unit."),
     )
 
 

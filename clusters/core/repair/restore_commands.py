@@ -13,7 +13,7 @@ from clusters.core.external.members import ExternalMember
 from clusters.core.external.snapshots import OPENSHIFT
 from clusters.core.repair import own_procedures, procedure_steps
 from clusters.core.repair import restore_scripts as scripts
-from clusters.core.repair.machine_lines import Machine
+from clusters.core.repair.data_location import locate_lines
 from clusters.core.repair.manual_steps import (
     FIRST_WITHOUT_V2,
     KEEP_OFF_NOTE,
@@ -324,11 +324,11 @@ class ManualRestore:
     ) -> tuple[Script, ...]:
         """Build a script from each restored member's name and its `locate` lines."""
         voters = self._all_voters if everywhere else self._voters
-        machines = (
-            Machine(name, member, self._installer, self._data_dir)
+        place = self._installer, self._data_dir
+        built = (
+            Script(name, build(name, locate_lines(member.name, *place)))
             for name, member in voters.items()
         )
-        built = (Script(one.label, build(one.label, one.locate())) for one in machines)
         return tuple(script for script in built if script.text)
 
 

@@ -78,6 +78,8 @@ class StepPlanner:
             plan = self._keep_quorum(majority)
         else:
             plan = (not serving and self._start_majority()) or self._restore()
+        forced = (Step(StepKind.UNFORCE, m.name) for m in self._machines if m.is_forced)
+        plan = replace(plan, steps=(*forced, *plan.steps))
         for step in plan.steps:
             self._check(step)
         self._check_versions(plan)
@@ -107,7 +109,7 @@ class StepPlanner:
             m
             for m in self._machines
             if m.name in self.choices.members
-            and not (rest and m.data and m.data.origin)
+            and not (rest and m in good and m.data and m.data.origin)
         ]
         good = [m for m in good if m not in chosen]
         intact = [m for m in rest if self._can_keep(m) and m not in chosen]
@@ -218,7 +220,9 @@ class StepPlanner:
         if missing and len(unstarted) < len(rebuilt):
             raise refusals.blocks_joining(missing)
         is_alarm_stale = any(key not in taken for _, key in self.kept.data.alarms)
-        stopped = rebuilt + [one for one in started if one.state is not State.STOPPED]
+        stopped = rebuilt + [
+            m for m in started if m.state is not State.STOPPED or m.restarts
+        ]
         steps = (
             *self._stop(stopped),
             *(Step(StepKind.START, one.name) for one in started),
@@ -238,7 +242,7 @@ class StepPlanner:
     def _stop(self, machines: Iterable[MachineFacts]) -> Iterator[Step]:
         """Stop the kept data last, so that it has every write that the others have."""
         for one in sorted(machines, key=lambda one: one.name == self.kept.name):
-            if one.state is not State.STOPPED or one.is_enabled:
+            if one.state is not State.STOPPED or one.is_enabled or one.restarts:
                 yield Step(StepKind.STOP, one.name)
 
     # Refusals
@@ -249,10 +253,10 @@ class StepPlanner:
 
     def _check(self, step: Step) -> None:
         machine = next((m for m in self._machines if m.name == step.name), None)
+        if machine and (why := machine.obstacles.get(step.kind)):
+            raise refusals.obstacle(machine.name, why)
         if machine is None or step.kind not in _COPIES_NEEDED:
             return
-        if why := machine.obstacles.get(step.kind):
-            raise refusals.obstacle(machine.name, why)
         data, is_start = self.kept.data, step.kind is StepKind.START
         needed = _COPIES_NEEDED[step.kind] * data.size + _WAL_BYTES // (1 + is_start)
         if machine.free is not None and machine.free < needed:

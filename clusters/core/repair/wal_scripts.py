@@ -1,28 +1,41 @@
 """Shell lines that copy a member's data, and apply its WAL to the copy."""
 
-# A member without a quorum still writes its WAL, which tar reports with exit code 1.
-ARCHIVE = r"""archive() {
+# `copy` calls copy_file SOURCE NAME. A member that keeps restarting rewrites its
+# database each time, but waits while the lock is held here.
+COPY = r"""copy() (
+  if [ -f "$db" ]; then exec 8<"$db"; flock -w "$patience" 8 || true; fi
   before=$(stat -Lc '%s %y' "$db" 2>&1) || true
-  set --; for each in "$db" "$data"/member/snap/*.snap* "$wal"/*.wal; do
-    [ ! -e "$each" ] || set -- "$@" "$each"
+  for each in "$db" "$data"/member/snap/*.snap* "$wal"/*.wal; do
+    case "$each" in *.wal) part=wal ;; *) part=snap ;; esac
+    [ ! -e "$each" ] || copy_file "$each" "member/$part/${each##*/}" ||
+      fail "$each cannot be copied. Check the disks."
   done
-  tar -chf - --transform='s|.*/|member/snap/|' \
-    --transform='s|.*\.wal$|wal/&|;s|^wal/member/snap|member/wal|' \
-    "$@" 2>/dev/null || [ $? = 1 ] ||
-    fail "The data cannot be copied. Check the disks."
   [ "$before" = "$(stat -Lc '%s %y' "$db" 2>&1)" ] ||
-    fail "The data changed while it was copied. Try again."
-}""".splitlines()
+    fail "The data changed while it was copied. Stop etcd there, and try again."
+)"""
+# It has the layout of a tar archive, but each header is only the text "SIZE NAME".
+# Minimal systems have no tar.
+ARCHIVE = r"""copy_file() {
+  size=$(stat -Lc %s "$1") && printf '%-512s' "$size $2" && head -c "$size" "$1" &&
+    [ "$(stat -Lc %s "$1")" -ge "$size" ] && head -c $((-size & 511)) /dev/zero
+}
+copy; head -c 1024 /dev/zero"""
+# Without it, etcd 3.4 exits on any but amd64 and ppc64le.
+ARCHITECTURE = "arch=ETCD_UNSUPPORTED_ARCH=$(uname -m | sed s/aarch64/arm64/)"
 # etcd applies the WAL of the copy in $work, where neither peers nor other users reach
 # it. $commit first marks every entry as committed, as a new leader would. Some
 # installers have a script named etcd that starts the real member.
-APPLY_WAL = r"""head -c 4 "$(command -v etcd)" 2>/dev/null | grep -q ELF ||
+APPLY_WAL = (
+    ARCHITECTURE
+    + r"""
+etcd=${etcd:-$(command -v etcd || true)}
+head -c 4 "$etcd" 2>/dev/null | grep -q ELF ||
   fail "Install the member's release of etcd on the PATH, to apply the WAL."
 segment=$(ls "$work"/member/wal/*.wal | tail -n 1)
 truncate -s "${commit%:*}" "$segment"; echo "${commit#*:}" | base64 -d >>"$segment"
 for alone in "unshare -n" "unshare -rn" ""; do ! $alone true 2>/dev/null || break; done
 (cd "$work" && exec $alone env -i PATH="$PATH" HTTP_PROXY=127.0.0.1:1 \
-  HTTPS_PROXY=127.0.0.1:1 etcd --data-dir=. --force-new-cluster \
+  HTTPS_PROXY=127.0.0.1:1 "$arch" "$etcd" --data-dir=. --force-new-cluster \
   --quota-backend-bytes=-1 --listen-peer-urls=unix://peer:0 \
   --listen-client-urls=unix://client:0 --advertise-client-urls=unix://client:0 \
 ) >"$work/log" 2>&1 &
@@ -38,4 +51,5 @@ sleep 0.5; kill "$pid"; wait "$pid" 2>/dev/null || true; trap - EXIT
 applied="$work/member/snap/db"  # with a checksum, it is a snapshot
 sum=$(sha256sum <"$applied" | cut -c1-64 | sed 's/../\\x&/g')
 env printf "$sum" >>"$applied"
-""".splitlines()
+"""
+).splitlines()

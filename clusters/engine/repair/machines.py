@@ -1,79 +1,41 @@
 """A machine of the cluster: what it has, and copies of its data."""
 
+import io
 import re
-from collections.abc import Iterable, Iterator, Mapping
+import tarfile
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
+from typing import BinaryIO
 
 from clusters.backups.data_copies import OpenCopy, open_archive, receive_database
 from clusters.backups.database_file import StageProgress
 from clusters.backups.private_copy import PrivateCopy
+from clusters.core.alerts.conditions import join_sentences
 from clusters.core.closing import Closing
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.external.members import ExternalMember
 from clusters.core.repair import refusals
-from clusters.core.repair.facts import StepKind
-from clusters.core.repair.machine_lines import Machine
-from clusters.core.repair.remote_scripts import MachineScripts, detect_script
+from clusters.core.repair.remote_scripts import KUBEADM, MachineScripts
 from clusters.core.repair.request import Route
-from clusters.core.repair.restore_targets import INSTALLERS, RestoreTarget
+from clusters.core.repair.restore_targets import (
+    INSTALLERS,
+    NAME_PLACEHOLDER,
+    OTHER,
+    RestoreTarget,
+)
+from clusters.core.repair.seen import Seen, choose, describe_needed_etcd
+from clusters.core.repair.setting_edits import Changes, edit
+from clusters.core.repair.survey_scripts import Output, detect_script, survey_script
+from clusters.core.repair.unit_files import Files
 from clusters.core.text import NOTHING, Text, quote, say
 from clusters.engine.repair.shell import Shell
 
-_NEEDS_ETCDUTL = say("A restore needs etcdutl 3.5.10 or later on its PATH. Install it.")
-_ERROR_LINE = re.compile(r"panic|fatal|error| [CE] \| ", re.IGNORECASE)
-_LISTEN_ADDRESS = re.compile(r"://(?!127\.|0\.)(\d+\.\d+\.\d+\.\d+):")
+_KUBESPRAY = "/etc/etcd.env"
+_ERRORS = (
+    re.compile(r'"(panic|fatal)"|panic: | C \| |permanently removed'),
+    re.compile(r"panic|fatal|error| E \| ", re.IGNORECASE),
+)
 _COPY_ATTEMPTS = 3
-
-
-def parse_minor(text: str) -> tuple[int, ...]:
-    """Return the major and minor version in the text, if it has one."""
-    found = re.search(r"(\d+)\.(\d+)\.", text)
-    return (int(found[1]), int(found[2])) if found else ()
-
-
-@dataclass(frozen=True, slots=True)
-class Seen:
-    """The output of `MachineScripts.look`; `old` are the paths of data set aside."""
-
-    values: Mapping[str, str]
-    old: tuple[str, ...] = ()
-
-    def __getitem__(self, name: str) -> str:
-        return self.values.get(name, "").strip()
-
-    def get_id(self, name: str) -> str:
-        return "" if self[name] == "0" else self[name]
-
-    def get_urls(self, name: str) -> tuple[str, ...]:
-        return tuple(filter(None, self[name].split(",")))
-
-    @property
-    def version(self) -> tuple[int, ...]:
-        return parse_minor(self["version"])
-
-    @property
-    def obstacles(self) -> dict[StepKind, Text]:
-        replace_data, start = self["not_replaceable"], self["not_startable"]
-        said = {
-            StepKind.START: start,
-            StepKind.JOIN: replace_data,
-            StepKind.RESTORE: replace_data or start,
-        }
-        found = {kind: quote(why) for kind, why in said.items() if why}
-        hosts = {*_LISTEN_ADDRESS.findall(self["listens"])} - {
-            *self["addresses"].split()
-        }
-        if hosts:
-            text = say(
-                "etcd is set to listen on {host}, which is not an address of that "
-                "machine. Correct its settings.",
-                host=min(hosts),
-            )
-            found |= dict.fromkeys(said, text)
-        return (
-            {} if self["can_restore"] else {StepKind.RESTORE: _NEEDS_ETCDUTL}
-        ) | found
 
 
 class RemoteMachine(Closing):
@@ -81,38 +43,77 @@ class RemoteMachine(Closing):
 
     def __init__(self, route: Route) -> None:
         self.name, self.shell = route.member or route.host, Shell(route)
-        self.seen, self.installer = Seen({}), INSTALLERS["other"]
+        self.seen, self.installer = Seen(), INSTALLERS[OTHER]
         self._label, self._host = route.member, route.host
-        self._scripts: MachineScripts | None = None
+        self._data_dir = self._unit = ""
+        self._files = Files(self._fetch)
         self._copy: tuple[str, OpenCopy] | None = None
 
     @property
     def scripts(self) -> MachineScripts:
-        assert self._scripts  # noqa: S101 (see the class)
-        return self._scripts
+        seen = self.seen
+        return MachineScripts(
+            seen.setup, self._files.texts, seen["tools"], seen.is_restarting
+        )
 
     def connect(self, installer: str, data_dir: str) -> None:
-        """Log in, and find the installer unless it is given."""
-        detected = self.run(detect_script())
-        target = RestoreTarget.parse(installer or detected, data_dir)
-        self.installer = INSTALLERS[target.installer]
-        if not self.installer.config:
+        """Log in, and find the unit or the static Pod that runs the member."""
+        target = RestoreTarget.parse(installer, data_dir)
+        if data_dir.strip():
+            self._data_dir = target.data_dir.replace(NAME_PLACEHOLDER, self._label)
+        detected = Output(self.run(detect_script()))
+        units = dict.fromkeys(detected.get_all("unit"))
+        if installer:
+            self.installer = INSTALLERS[target.installer]
+        if self.installer.reset_program:
             raise refusals.unsupported(self.name, target.installer)
-        member = ExternalMember(id="", name=self._label)
-        machine = Machine(self.name, member, self.installer, target.data_dir)
-        self._scripts = MachineScripts(machine)
+        candidates = ("",) if self.installer is KUBEADM else ("", *units)
+        found = [one for unit in candidates if (one := self._survey(unit)).setup.source]
+        chosen = choose(self.name, self._label, found)
+        if not chosen or (detected["installer"] and not chosen.setup.settings):
+            raise refusals.unsupported(self.name, detected["installer"] or OTHER)
+        self._unit, self._files = chosen["Id"], Files(self._fetch)
+        if not chosen.setup.unit:
+            self.installer = KUBEADM
+        elif not installer and _KUBESPRAY in chosen.setup.unit.read_variable_files():
+            self.installer = INSTALLERS["kubespray"]
 
     def identify(self) -> None:
         """Take the member's own name, which must be the expected one."""
         self.look()
-        if self._label not in {"", self.seen["name"], self.seen["member_id"]}:
-            raise refusals.other_member(self._label, self._host, self.seen["name"])
-        self.name = self.seen["name"]
+        name = self.seen.setup.get("name") or self.name
+        if self._label not in {"", name, self.seen["member_id"]}:
+            raise refusals.other_member(self._label, self._host, name)
+        self.name = name
 
     def look(self) -> None:
-        lines = self.run(self.scripts.look()).splitlines()
-        pairs = [line.partition("=")[::2] for line in lines]
-        self.seen = Seen(dict(pairs), tuple(v for key, v in pairs if key == "old"))
+        seen = self._survey(self._unit).locate(self.name, self._data_dir)
+        edits = seen.try_edits(self._files)
+        edited = {
+            *self._files.texts,
+            *(path for e in edits.values() for path in e or ()),
+        }
+        scripts = MachineScripts(seen.setup, self._files.texts)
+        lines = self.run(scripts.look(self._data_dir, sorted(edited)))
+        self.seen = replace(seen, lines=seen.lines + lines, edits=edits)
+        self.seen.require_own_data(self.name, self._data_dir)
+
+    def configure(self, changes: Changes) -> None:
+        """Edit the settings, and read them again to check that etcd would get them."""
+        self.run(self.scripts.write(edit(self.seen.setup, self._files, changes) or {}))
+        self.look()
+        found = {name: self.seen.setup.get(name) for name in changes}
+        if found != changes or self.seen.is_forced:
+            raise refusals.obstacle(self.name, self.seen.describe_uneditable())
+
+    def _survey(self, unit: str) -> Seen:
+        """Read the files that were needed last time at once."""
+        output = Output(self.run(survey_script(unit, self._files.asked)))
+        self._files = Files(self._fetch, self._files.asked, output.read_files())
+        return Seen.read(output, self._files)
+
+    def _fetch(self, patterns: Sequence[str]) -> dict[str, str]:
+        return Output(self.run(survey_script("", patterns))).read_files()
 
     def run(self, script: str, data: Iterable[bytes] = ()) -> str:
         with self._naming():
@@ -124,8 +125,13 @@ class RemoteMachine(Closing):
             lines = self.shell.run(self.scripts.log()).splitlines()
         except BackendError:
             return NOTHING
-        last = next(filter(_ERROR_LINE.search, reversed(lines)), "")
+        found = (line for kind in _ERRORS for line in lines[::-1] if kind.search(line))
+        last = next(found, "")
         return say("Its log says: {line}", line=quote(last, 600)) if last else NOTHING
+
+    def describe_restarts(self) -> Text:
+        text = say("etcd keeps restarting on {name}.", name=self.name)
+        return join_sentences(text, self.read_last_error())
 
     def read_data(self, progress: StageProgress) -> tuple[OpenCopy, bool]:
         """Return a copy of its data with the WAL applied, and whether it is new."""
@@ -162,6 +168,7 @@ class RemoteMachine(Closing):
                 if error.code != "repair_script_failed" or attempt == _COPY_ATTEMPTS:
                     raise
             else:
+                _write_headers(archive.file)
                 copy = open_archive(archive.file, lambda *_: None)
                 copy.verify()
                 return copy
@@ -172,7 +179,10 @@ class RemoteMachine(Closing):
             return raw
         stage = say("Applying the WAL of {name} to a copy", name=self.name)
         progress(stage, 0)
-        script = self.scripts.apply_wal(raw.commit, int(self.seen["size"]))
+        if not (program := self.seen.find_program(raw.data.version)):
+            raw.data = replace(raw.data, damage=describe_needed_etcd(raw.data.version))
+            return raw
+        script = self.scripts.apply_wal(raw.commit, int(self.seen["size"]), program)
         try:
             with closing(self.shell.stream(script)) as chunks:
                 applied = receive_database(chunks, stage, progress)
@@ -202,3 +212,15 @@ class RemoteMachine(Closing):
                     "instead."
                 )
             raise type(error)(text, code=error.code, advice=advice) from error
+
+
+def _write_headers(archive: BinaryIO) -> None:
+    """Make the output of `MachineScripts.archive` a tar archive."""
+    archive.seek(0)
+    while header := re.fullmatch(rb"(\d+) (\S.*?) *", archive.read(tarfile.BLOCKSIZE)):
+        entry = tarfile.TarInfo(header[2].decode(errors="replace")[:100])
+        entry.size = int(header[1])
+        archive.seek(-tarfile.BLOCKSIZE, io.SEEK_CUR)
+        archive.write(entry.tobuf(tarfile.GNU_FORMAT, "ascii", "replace"))
+        archive.seek(entry.size + -entry.size % tarfile.BLOCKSIZE, io.SEEK_CUR)
+    archive.flush()

@@ -21,16 +21,13 @@ from clusters.core.external.survey import EndpointAnswer
 from clusters.core.repair import refusals
 from clusters.core.repair.copies import Comparison, DataCopy
 from clusters.core.repair.facts import Facts, MachineFacts, State, StepKind
-from clusters.core.text import Text, say
+from clusters.core.repair.seen import REPLACING, describe_needed_etcd, parse_minor
+from clusters.core.text import NOTHING, Text, say
 from clusters.engine.repair.endpoints import Endpoints, SeenCluster
-from clusters.engine.repair.machines import RemoteMachine, parse_minor
+from clusters.engine.repair.machines import RemoteMachine
 
 # The IDs of a cluster and of one of its members
 _Key = tuple[str, str]
-_NEEDS_ETCD = say(
-    "Once it has stopped, reading its WAL needs its release of etcd on the PATH. "
-    "Install it."
-)
 
 
 class _Group(NamedTuple):
@@ -218,16 +215,21 @@ class Observer(Closing):
         elif cluster and not data and seen["has_data"]:  # a learner
             data = replace(served[cluster.id, min(cluster.serving)], member_id=key)
         obstacles = self._require_endpoint(machine, answers=answers) | seen.obstacles
-        if state is State.SERVES and not seen.version:
-            obstacles |= dict.fromkeys((StepKind.JOIN, StepKind.RESTORE), _NEEDS_ETCD)
+        if data and state is State.SERVES and not seen.find_program(data.version):
+            obstacles |= dict.fromkeys(REPLACING, describe_needed_etcd(data.version))
+        known = {one.seen["cluster_id"] for one in self.machines.values()}
+        obstacles |= seen.guard_strays(known | {c.id for c in self.endpoints.clusters})
+        is_looping = seen.is_restarting and state is not State.SERVES
         return MachineFacts(
             name=machine.name,
-            state=state if seen["runs"] else State.STOPPED,
+            state=state if seen.runs and not is_looping else State.STOPPED,
             data=data and replace(data, origin=origins.get(data.cluster_id, "")),
             peer_urls=seen.get_urls("peers"),
             is_enabled=bool(seen["is_enabled"]),
             free=int(seen["free"] or 0),
             version=seen.version,
+            is_forced=seen.is_forced,
+            restarts=machine.describe_restarts() if is_looping else NOTHING,
             obstacles=obstacles,
         )
 
@@ -241,7 +243,7 @@ class Observer(Closing):
         text = say(
             "No endpoint leads to it. Add its client URL ({urls}) to --endpoints, or "
             "give --cluster.",
-            urls=machine.seen["clients"],
+            urls=",".join(machine.seen.get_urls("clients")),
         )
         return dict.fromkeys((StepKind.START, StepKind.JOIN, StepKind.RESTORE), text)
 
@@ -256,8 +258,8 @@ class Observer(Closing):
             if is_own or not answer.report.reachable or (all(key) and key in found):
                 continue
             for one in self.machines.values():
-                if answer.url in one.seen.get_urls("clients") and one.seen["runs"]:
-                    raise refusals.other_data(one.name)
+                if answer.url in one.seen.get_urls("clients") and one.seen.runs:
+                    raise refusals.other_data(one.name, one.seen.setup.data_dir)
             clusters = (one for one in self.endpoints.clusters if one.id == key[0])
             member = next((one.get_member(key[1]) for one in clusters), None)
             name = (
@@ -300,7 +302,7 @@ def _identify(answer: EndpointAnswer) -> _Key:
 
 def _is_of(answer: EndpointAnswer, machine: RemoteMachine) -> bool:
     """Without a quorum, a member that requires a password may give no ID."""
-    if not (answer.report.reachable and machine.seen["runs"]):
+    if not (answer.report.reachable and machine.seen.runs):
         return False
     key = _identify(answer)
     if all(key):

@@ -16,10 +16,11 @@ from clusters.core.external.members import ExternalMember
 from clusters.core.repair import refusals
 from clusters.core.repair.description import describe_step, format_origin
 from clusters.core.repair.facts import Choices, Facts, Plan, Step, StepKind
-from clusters.core.repair.machine_lines import format_cluster
 from clusters.core.repair.manual_steps import rounded_bump
 from clusters.core.repair.planner import Progress
+from clusters.core.repair.remote_scripts import format_cluster
 from clusters.core.repair.restore_targets import OTHER
+from clusters.core.repair.setting_edits import WITHOUT_FORCE, list_join_changes
 from clusters.core.text import NOTHING, Text, say
 from clusters.engine.repair.endpoints import SeenCluster
 from clusters.engine.repair.machines import RemoteMachine
@@ -55,6 +56,7 @@ class Runner:
 
     def run(self) -> None:
         handlers = {
+            StepKind.UNFORCE: self._unforce,
             StepKind.STOP: self._stop,
             StepKind.START: self._start,
             StepKind.DEFRAGMENT: self._defragment,
@@ -137,12 +139,18 @@ class Runner:
 
     # The steps
 
+    def _unforce(self, step: Step) -> None:
+        machine = self._observer.machines[step.name]
+        cluster = self._observer.endpoints.find(machine.seen["cluster_id"])
+        serves = cluster and machine.seen["member_id"] in cluster.serving
+        machine.configure(WITHOUT_FORCE)
+        if serves and machine.seen["cluster_id"] == self.cluster_id:
+            self._await_member(machine)  # a static Pod has been recreated
+
     def _stop(self, step: Step) -> None:
         machine = self._observer.machines[step.name]
         seen = machine.seen
-        machine.run(
-            machine.scripts.stop(seen["cluster_id"], was_running=bool(seen["runs"]))
-        )
+        machine.run(machine.scripts.stop(seen["cluster_id"], was_running=seen.runs))
 
     def _start(self, step: Step) -> None:
         machine = self._observer.machines[step.name]
@@ -236,9 +244,10 @@ class Runner:
             raise refusals.facts_changed(
                 say("{name} is a member already.", name=step.name)
             )
-        if not (cluster := format_cluster(members, member.id)):
+        if not (cluster := format_cluster(members, member.id, step.name)):
             raise refusals.unsupported(step.name, OTHER)
-        machine.run(machine.scripts.join(cluster))
+        machine.configure(list_join_changes(cluster))
+        machine.run(machine.scripts.join())
         if step.needs_others:
             self._await_process(machine)
         else:

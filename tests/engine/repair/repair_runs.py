@@ -101,7 +101,7 @@ def kill(*members):
     for member in members:
         member.machine.run("pkill -STOP -x etcd; true")
     for member in members:
-        member.machine.run("pkill -KILL -x etcd; systemctl stop etcd")
+        member.machine.run(f"pkill -KILL -x etcd; systemctl stop {member.unit}")
 
 
 def wipe(*members):

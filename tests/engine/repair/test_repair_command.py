@@ -159,7 +159,7 @@ def test_a_setup_that_a_step_cannot_handle_is_refused_first(operator):
     operator.assert_nothing_lost()
     assert "move that folder" in operator.run([m3], "--member=m3", code=3)
     m2.machine.run("echo ETCD_CONFIG_FILE=/etc/etcd.yml >>/etc/default/etcd")
-    assert "--installer=other" in operator.run([m2], code=1)
+    assert "/etc/etcd.yml, which is missing" in operator.run([m2], code=3)
     wrong = f"--ssh=m3=admin@{m1.machine.address}"
     assert "is named m1, not m3" in operator.run([], wrong, code=3)
     guest = f"--ssh=guest@{m1.machine.address}"

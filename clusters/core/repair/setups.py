@@ -1,0 +1,214 @@
+"""The settings that etcd would get on a machine, from its service or its static Pod."""
+
+import json
+import posixpath
+import re
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from clusters.core.repair.unit_files import UNKNOWN, Files, Unit
+from clusters.core.repair.wrappers import ETCD, Launch
+from clusters.core.text import NOTHING, Text, say
+
+PEERS, FORCE = "initial-advertise-peer-urls", "force-new-cluster"
+FORCED = re.compile(
+    r"^(?!\s*[#;]).*force.new.cluster(?![\"']?[=:] *[\"']?(f|0|no|off|$))",
+    re.IGNORECASE | re.MULTILINE,
+)
+_FALSE = {"", "0", "f", "false", "n", "no", "off", "null", "~"}
+_FLAG = re.compile(r"--?([a-z][a-z0-9-]*)(?:=(.*))?", re.DOTALL)
+# With these, a path of the service is not that of the machine.
+_OTHER_PATHS = ("RootDirectory", "RootImage", "BindPaths", "TemporaryFileSystem")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Setup:
+    """How a machine runs etcd. `source` is the file of its `unit`, or else of its Pod.
+
+    `settings` are by the names of etcd's flags, and None if they cannot be worked out.
+    The paths are those of the machine, and empty if uncertain. With a `fault`, etcd
+    would not start.
+    """
+
+    source: str
+    unit: Unit | None = None
+    program: str = ""
+    image: str = ""
+    scripts: Sequence[str] = ()
+    flags: Mapping[str, str] = field(default_factory=dict)
+    settings: Mapping[str, str] | None = None
+    config: str = ""
+    data_dir: str = ""
+    wal_dir: str = ""
+    fault: Text = NOTHING
+
+    def get(self, name: str) -> str:
+        """Return a setting, unless it is uncertain."""
+        value = ({"name": "default", **self.settings} if self.settings else {}).get(
+            name
+        )
+        return value if value and UNKNOWN not in value else ""
+
+    @property
+    def is_forced(self) -> bool:
+        return (self.settings or {}).get(FORCE, "").lower() not in _FALSE
+
+
+def as_variable(flag: str) -> str:
+    return "ETCD_" + flag.upper().replace("-", "_")
+
+
+def parse_document(text: str | None) -> dict[str, Any] | None:
+    """Return the mapping in JSON or YAML, if the text is one."""
+    import yaml
+
+    for parse in (json.loads, yaml.safe_load):
+        with suppress(ValueError, RecursionError, yaml.YAMLError):
+            return found if isinstance(found := parse(text or ""), dict) else None
+    return None
+
+
+def read_service(facts: Mapping[str, str], files: Files) -> Setup:
+    unit = Unit(facts, files)
+    variables = unit.read_environment()
+    folder = unit.get("WorkingDirectory").removeprefix("-").replace("~", UNKNOWN)
+    launch = Launch(variables, folder or "/", files, facts["Hostname"])
+    launch.follow(unit.read_command(variables))
+    setup = Setup(
+        source=unit.path, unit=unit, program=launch.program, scripts=launch.scripts
+    )
+
+    def locate(path: str) -> str:
+        path = posixpath.join(launch.folder, path)
+        is_private = unit.get("PrivateTmp") and re.match("(/var)?/tmp/", path)
+        return "" if is_private or any(map(unit.get, _OTHER_PATHS)) else path
+
+    needed = unit.read_variable_files()
+    if launch.program:
+        needed[launch.program] = files.get(launch.program)
+        setup = _configure(setup, launch.arguments, launch.variables, files, locate)
+    elif _is_container_of(unit, launch, variables.get("ETCD_DATA_DIR", UNKNOWN)):
+        setup = _configure(setup, (), variables, files, locate)
+    for path in (path for path, text in needed.items() if text is None):
+        is_known = path == launch.program
+        setup = setup if is_known else Setup(source=unit.path, unit=unit)
+        setup = replace(setup, fault=_describe_missing(path))
+    if unit.is_masked:
+        text = say("Its unit is masked. Run: systemctl unmask {unit}", unit=unit.name)
+        setup = replace(setup, fault=text)
+    return setup
+
+
+def _is_container_of(unit: Unit, launch: Launch, data_dir: str) -> bool:
+    """Recognize a container like kubespray's, with the unit's variables and paths."""
+    texts = [
+        *unit.list_values("ExecStart"),
+        *unit.files.match(*launch.scripts).values(),
+    ]
+    text, paths = " ".join(texts), list(unit.read_variable_files())
+    return (
+        re.findall(r"--env-file[= ](\S+)", text) == paths != []
+        and bool(re.search(rf"(-v|--volume)[= ]({re.escape(data_dir)}):\2[:\s]", text))
+        and not re.search(
+            r"ETCD_|-(data-dir|wal-dir|config-file|initial-|force-)", text
+        )
+    )
+
+
+def read_pod(path: str, files: Files) -> Setup:
+    setup = Setup(source=path)
+    with suppress(LookupError, TypeError, ValueError):  # it is not a Pod like kubeadm's
+        spec = (parse_document(files.get(path)) or {})["spec"]
+        container = find_container(spec)
+        hosts = {v["name"]: v["hostPath"] for v in spec["volumes"] if "hostPath" in v}
+
+        def locate(inside: str) -> str:
+            inside = posixpath.join(container.get("workingDir", UNKNOWN), inside)
+            for mount in sorted(
+                container["volumeMounts"], key=lambda m: m["mountPath"]
+            )[::-1]:
+                rest = posixpath.relpath(f"/{inside}", mount["mountPath"])
+                if not rest.startswith(".."):
+                    host = hosts.get(mount["name"], {"path": UNKNOWN})["path"]
+                    return posixpath.join(host, mount.get("subPath", ""), rest)
+            return ""
+
+        env = {v["name"]: v.get("value", UNKNOWN) for v in container.get("env", ())}
+        words = (*container["command"][1:], *container.get("args", ()))
+        arguments = [
+            re.sub(r"\$\((\w+)\)", lambda m: env.get(m[1], m[0]), one) for one in words
+        ]
+        setup = replace(setup, image=container["image"].rpartition("/")[2])
+        setup = _configure(setup, arguments, env, files, locate)
+    return setup
+
+
+def find_container(spec: Mapping[str, Any]) -> Any:
+    found = (c for c in spec["containers"] if ETCD.fullmatch(c.get("command", "-")[0]))
+    (container,) = found
+    return container
+
+
+def _configure(
+    setup: Setup,
+    arguments: Sequence[str],
+    variables: Mapping[str, str],
+    files: Files,
+    locate: Callable[[str], str],
+) -> Setup:
+    """Apply etcd's rules: a configuration file replaces all flags and variables."""
+
+    def find(path: str) -> str:
+        found = locate(path) if path else ""
+        return posixpath.normpath(found) if found and UNKNOWN not in found else ""
+
+    if (flags := _parse_flags(arguments)) is None:
+        return setup
+    settings = {
+        name.removeprefix("ETCD_").lower().replace("_", "-"): value
+        for name, value in variables.items()
+        if name.startswith("ETCD_") and name.isupper() and value
+        if not value.lstrip().startswith("--")  # such as ETCD_OPTS
+    } | flags
+    if given := settings.get("config-file"):
+        setup = replace(setup, config=find(given))
+        if (document := parse_document(files.get(setup.config))) is None:
+            return replace(setup, fault=_describe_missing(given))
+        settings = {str(k).lower(): str(v) for k, v in document.items() if v}
+    elif both := [name for name in flags if as_variable(name) in variables]:
+        text = say(
+            "etcd does not start with both {flag} and {variable}. Remove one.",
+            flag=f"--{both[0]}",
+            variable=as_variable(both[0]),
+        )
+        setup = replace(setup, fault=text)
+    data_dir = settings.get("data-dir") or f"{settings.get('name', 'default')}.etcd"
+    wal_dir = find(settings.get("wal-dir", ""))
+    if settings.get("wal-dir") and not wal_dir:
+        return setup
+    return replace(
+        setup, flags=flags, settings=settings, data_dir=find(data_dir), wal_dir=wal_dir
+    )
+
+
+def _parse_flags(arguments: Sequence[str]) -> dict[str, str] | None:
+    """etcd takes nothing but flags, so a word after one is its value."""
+    flags, open_name = {}, ""
+    for word in arguments:
+        if flag := _FLAG.fullmatch(word):
+            flags[flag[1]] = "true" if flag[2] is None else flag[2]
+            open_name = flag[1] if flag[2] is None else ""
+        elif open_name:
+            flags[open_name], open_name = word, ""
+        else:
+            return None
+    return flags
+
+
+def _describe_missing(path: str) -> Text:
+    return say(
+        "etcd needs {path}, which is missing or invalid.",
+        path=path.replace(UNKNOWN, "…"),
+    )

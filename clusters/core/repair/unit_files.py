@@ -1,0 +1,175 @@
+"""Read a service's files by the rules of systemd.syntax(7) and systemd.exec(5)."""
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+# Stands for a part of a value that only running the service would show.
+UNKNOWN = "\0"
+# Stands for the content of a program, or of a very large file.
+BINARY = "\x7fELF"
+ASSIGNMENT = re.compile(
+    r"""^[ \t]*(?:export )?(?P<name>\w+)[ \t]*=
+    (?P<quoted>(?:[ \t]*(?:'[^']*'|"(?:\\[\s\S]|[^"\\])*"))*)
+    (?P<rest>(?:\\[\s\S]|[^\\\n])*)\n?""",
+    re.MULTILINE | re.VERBOSE,
+)
+_LINE = re.compile(
+    r"^[ \t]*(?:\[(.+)\]|(\w+)[ \t]*=((?:.*\\\r?\n(?:[ \t]*[#;].*\n)*)*.*))",
+    re.MULTILINE,
+)
+_CONTINUATION = re.compile(r"\\\r?\n(?:[ \t]*[#;].*\n)*")
+_QUOTED = r""""((?:\\.|[^"\\])*)"|'([^']*)'"""
+_ESCAPES = {"s": " ", "t": "\t", "n": "\n", **{one: one for one in "\\\"' "}}
+_SPECIFIERS = {"%": "%", "S": "/var/lib", "E": "/etc", "t": "/run", "L": "/var/log"}
+
+
+@dataclass
+class Files:
+    """A machine's files. `fetch` returns those that match paths, which may have `*`."""
+
+    fetch: Callable[[Sequence[str]], Mapping[str, str]]
+    asked: set[str] = field(default_factory=set)
+    texts: dict[str, str] = field(default_factory=dict)
+
+    def match(self, *patterns: str) -> dict[str, str]:
+        """Return the files in the order of the patterns."""
+        if new := [one for one in patterns if one not in self.asked]:
+            self.texts |= self.fetch([one for one in new if UNKNOWN not in one])
+            self.asked.update(new)
+        return {
+            path: self.texts[path]
+            for pattern in patterns
+            for path in sorted(self.texts)
+            if re.fullmatch(re.escape(pattern).replace(r"\*", "[^/]*"), path)
+        }
+
+    def get(self, path: str) -> str | None:
+        return self.match(path).get(path)
+
+
+class Directive(NamedTuple):
+    """A setting of the [Service] section, and its match in the file's text."""
+
+    path: str
+    line: re.Match[str]
+
+
+class Unit:
+    """A service as systemd would load it now.
+
+    `facts` has its properties and the manager's, and the machine's Hostname.
+    """
+
+    def __init__(self, facts: Mapping[str, str], files: Files) -> None:
+        self.name, self.facts, self.files = facts["Id"], facts, files
+        self.directives: dict[str, list[Directive]] = {}
+        self.path, self.is_masked = "", False
+        for path, text in self._find_files().items():
+            section = ""
+            for line in _LINE.finditer(text):
+                section = line[1] or section
+                if section == "Service" and line[2]:
+                    earlier = self.directives.get(line[2], [])
+                    found = [*earlier, Directive(path, line)]
+                    self.directives[line[2]] = found if line[3].strip() else []
+
+    def list_values(self, key: str) -> list[str]:
+        lines = (one.line[3] for one in self.directives.get(key, ()))
+        return [self._specify(_CONTINUATION.sub(" ", one).strip()) for one in lines]
+
+    def get(self, key: str) -> str:
+        return ["", *self.list_values(key)][-1]
+
+    def list_words(self, key: str) -> list[str]:
+        return split_words(" ".join(self.list_values(key)))
+
+    def read_variable_files(self) -> dict[str, str | None]:
+        """Return them in their order, with None for a required one that is missing."""
+        found: dict[str, str | None] = {}
+        for value in self.list_values("EnvironmentFile"):
+            is_optional = value.startswith("-") and UNKNOWN not in value
+            missing = {} if is_optional else {value: None}
+            found |= self.files.match(value.removeprefix("-")) or missing
+        return found
+
+    def read_environment(self) -> dict[str, str]:
+        words = [*self.facts["ManagerEnvironment"].split()]
+        if folders := self.list_words("StateDirectory"):
+            words.append(f"STATE_DIRECTORY=/var/lib/{':/var/lib/'.join(folders)}")
+        if user := self.get("User"):
+            words += [f"USER={user}", f"HOME={UNKNOWN}"]
+        words += self.list_words("Environment")
+        found = dict(word.partition("=")[::2] for word in words)
+        for text in self.read_variable_files().values():
+            found.update(_parse_variables(text or ""))
+        unset = set(self.list_words("UnsetEnvironment"))
+        return {k: v for k, v in found.items() if unset.isdisjoint((k, f"{k}={v}"))}
+
+    def read_command(self, variables: Mapping[str, str]) -> list[str]:
+        program, *words = self.list_words("ExecStart") or [""]
+        command = [program.lstrip("@-:+!")]
+        prefix = program.removesuffix(command[0])
+        for word in words["@" in prefix :]:
+            if ":" in prefix:
+                command.append(word)
+            elif re.match(r"\$[^{$]", word):
+                command += split_words(variables.get(word[1:], ""))
+            else:
+                values = {"$": "$"} | {f"{{{k}}}": v for k, v in variables.items()}
+                command.append(_substitute(r"\$(\$|\{\w+\})", values, word, ""))
+        return command
+
+    def _find_files(self) -> dict[str, str]:
+        """Return the unit's file, also behind a mask, and then its drop-ins."""
+        names = dict.fromkeys((self.name, re.sub("@.*", "@.service", self.name)))
+        folders = self.facts["UnitPath"].split()
+        units = [f"{folder}/{name}" for name in names for folder in folders]
+        drop_ins = [
+            f"{folder}/{name}.d/*.conf"
+            for group in (names, ["service"])
+            for folder in folders
+            for name in group
+        ]
+        drop_ins += self.facts["DropInPaths"].split()  # also of aliases and prefixes
+        self.files.match(*units, *drop_ins)
+        found = self.files.match(*units)
+        self.is_masked = next(iter(found.values()), None) == ""
+        self.path = next((path for path, text in found.items() if text), "")
+        by_name: dict[str, str] = {}
+        for path in self.files.match(*drop_ins):
+            by_name.setdefault(path.rpartition("/")[2], path)
+        paths = [self.path, *(by_name[name] for name in sorted(by_name))]
+        return {path: self.files.texts[path] for path in paths if self.path}
+
+    def _specify(self, text: str) -> str:
+        stem, host = self.name.removesuffix(".service"), self.facts["Hostname"]
+        prefix, _, instance = stem.partition("@")
+        own = {"n": self.name, "N": stem, "p": prefix, "i": instance, "H": host}
+        own |= {"I": instance.replace("-", "/"), "l": host.partition(".")[0]}
+        own["m"] = self.facts["MachineID"]
+        return _substitute("%([A-Za-z%])", _SPECIFIERS | own, text, UNKNOWN)
+
+
+def split_words(text: str) -> list[str]:
+    def unquote(part: re.Match[str]) -> str:
+        inner = part[0] if part.lastindex is None else part[part.lastindex]
+        return _substitute(r"\\(.)", _ESCAPES, inner, UNKNOWN)
+
+    words = re.finditer(rf"(?:{_QUOTED}|\\.|\S)+", text)
+    return [re.sub(rf"{_QUOTED}|\\.", unquote, word[0]) for word in words]
+
+
+def _substitute(pattern: str, values: Mapping[str, str], text: str, other: str) -> str:
+    return re.sub(pattern, lambda found: values.get(found[1], other), text)
+
+
+def _parse_variables(text: str) -> Iterator[tuple[str, str]]:
+    """Unlike a shell, systemd knows no `export`, and no comment after a value."""
+    for line in ASSIGNMENT.finditer(text):
+        parts = re.findall(_QUOTED, line["quoted"], re.DOTALL)
+        quoted = (re.sub(r'\\\n|\\([\\"`$])', r"\1", a) + b for a, b in parts)
+        rest = re.sub(r"\\\n|\\(.)", r"\1", line["rest"].strip())
+        if not line[0].lstrip().startswith("export "):
+            yield line["name"], "".join(quoted) + rest
