@@ -48,6 +48,15 @@ def test_a_choice_says_what_only_the_others_have(kept, others, loss):
     assert option["lost"]["is_exact"] == ("up to" not in loss)
 
 
+def test_nothing_is_promised_about_a_wal_that_was_not_given():
+    bare = Path(write("db", "a"))
+    bare.write_bytes(bare.read_bytes()[:-32])  # without the checksum of a snapshot
+    code, report = compare(write("new", "a b"), bare)
+    best = report["options"][0]
+    assert best["loss"].startswith("Loses an unknown number of keys")
+    assert (code, best["lost"]["is_complete"]) == (0, False)
+
+
 def list_lost(kept, others):
     """Return the keys whose last write in another history `kept` never had."""
     had = {(at, key, state) for at, _, key, state in replay(kept)}

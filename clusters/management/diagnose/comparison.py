@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import Any
 
 from django.utils.translation import gettext as _
@@ -23,13 +24,17 @@ def build_comparison(
     def describe(option: Option) -> dict[str, Any]:
         kept, comparison = option.kept, compared.comparison
         given_up = {names[path]: copies[path] for path in option.given_up}
+        given_up |= {
+            names[path]: replace(copies[path], damage=say("It is missing."))
+            for path in compared.databases
+        }
         losses = [*map(builder.text, comparison.describe_loss(copies[kept], given_up))]
         return {
             "keep": names[kept],
             "gives_up": [names[path] for path in option.given_up],
             "loss": losses[0],
             "lost": comparison.count_loss(copies[kept], given_up.values()),
-            "losses": losses if given_up else [],
+            "losses": losses if option.given_up else [],
             "command": "",  # released; a choice no longer needs one
         }
 
