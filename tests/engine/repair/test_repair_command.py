@@ -112,7 +112,7 @@ def test_two_members_that_restart_empty_do_not_outvote_the_third(operator):
         with operator.start(members, *flags, confirm) as process:
             assert any(line.startswith(step) for line in process.stdout)
             process.kill()
-    assert "accept its ID" in operator.run(members, *flags, confirm)
+    assert "An earlier run" in operator.run(members, *flags, confirm)
     operator.give_up("/other/")
     operator.assert_nothing_lost()
     assert all(map(list_old_data, members))
