@@ -34,9 +34,12 @@ receive() {
     dd bs="$size" count=1 iflag=fullblock 2>/dev/null
   done
 }
-run() { (eval "$(echo "$1" | base64 -d)"); code=$?; cat >/dev/null; return "$code"; }
+run() {
+  sh -c 'read -r line; eval "$(echo "$line" | base64 -d)"'
+  code=$?; cat >/dev/null; return "$code"
+}
 while read -r script; do
-  why=$(receive | run "$script" 2>&1 >&3 3>&-)
+  why=$({ echo "$script"; receive; } | run 2>&1 >&3 3>&-)
   printf '%s\n' "$mark$? $(printf %s "$why" | tail -n 4 | tr '\n' ' ')"
 done 3>&1
 """

@@ -39,16 +39,15 @@ def test_one_login_with_a_banner_serves_all_scripts(name, tmp_path):
     assert (tmp_path / "logins").read_text() == "x\n"
 
 
-def test_it_logs_in_again_after_an_unread_stream_or_a_lost_connection():
-    with open_shell("sh") as shell:
+def test_it_logs_in_again_after_an_unread_stream_or_a_lost_connection(tmp_path):
+    logins = tmp_path / "logins"
+    with open_shell("sh", "-c", 'echo $$ >>"$0"; exec sh', logins) as shell:
         with closing(shell.stream("cat /dev/zero")) as chunks:
             next(chunks)
-        first = shell.run("echo $$")
         with pytest.raises(Unavailable):
-            shell.run("kill $$")
-        second = shell.run("echo $$")
-        os.kill(int(second), signal.SIGKILL)
-        assert len({first, second, shell.run("echo $$")}) == 3
+            shell.run(f"kill $(tail -n 1 {logins})")
+        os.kill(int(shell.run(f"tail -n 1 {logins}")), signal.SIGKILL)
+        assert shell.run(f"wc -l <{logins}") == "4\n"
 
 
 @pytest.mark.parametrize(
