@@ -12,7 +12,12 @@ from shlex import join, quote
 
 from clusters.core.external.members import ExternalMember
 from clusters.core.repair import wal_scripts
-from clusters.core.repair.restore_scripts import REQUIRE_STOPPED, subshell
+from clusters.core.repair.restore_scripts import (
+    REQUIRE_STOPPED,
+    SWITCH,
+    restore_lines,
+    subshell,
+)
 from clusters.core.repair.restore_targets import INSTALLERS, STOPPED_POD
 from clusters.core.repair.setups import PEERS, Setup
 from clusters.core.repair.survey_scripts import BEGIN
@@ -25,7 +30,7 @@ MANIFEST = "/etc/kubernetes/manifests/etcd.yaml"
 _KUBELET_SECONDS = 20
 _PLAIN_URL = re.compile(r"[\w.:/\[\]-]+", re.ASCII)
 _RESERVED = "before-repair-$(date -u +%Y%m%dT%H%M%SZ)"
-# A restore is complete once this folder exists; two renames then put it in place.
+# A restore is complete once this folder has `member`; see `restore_scripts`.
 _PREPARED = 'prepared="$data/etcdpanel-restore"'
 _IS_HALF_MOVED = '[ ! -e "$data/member" ] && [ -d "$prepared/member" ]'
 # etcd locks its database for as long as it runs. Each WAL file begins with the
@@ -48,11 +53,8 @@ _REQUIRE_MOUNTED = """for mount in $(findmnt --fstab -lno TARGET 2>/dev/null); d
   case "$data/" in "$mount"/*) mountpoint -q "$mount" ||
     fail "$mount is in /etc/fstab, but is not mounted. Mount it first." ;; esac
 done"""
-_SET_ASIDE = (
-    f'old="$data/{_RESERVED}"',
-    '[ ! -e "$old" ] || old="$old.$$"',
-    '[ ! -e "$data/member" ] || mv -T "$data/member" "$old"',
-)
+_NAME_OLD = (f'old="$data/{_RESERVED}"', '[ ! -e "$old" ] || old="$old.$$"')
+_SET_ASIDE = (*_NAME_OLD, '[ ! -e "$data/member" ] || mv -T "$data/member" "$old"')
 _LOOK = r"""flag() { key=$1; shift; if "$@"; then show "$key" yes; fi; }
 show addresses "$(hostname -I 2>/dev/null || ip -o address | tr / ' ')"
 read_ids "$wal"; show cluster_id "$wal_id"; show member_id "$own_id"
@@ -262,28 +264,26 @@ class MachineScripts:
 
     def restore(self, stamp: str, origin: str, sha256: str, bump: int) -> str:
         """Restore standard input, and keep it in the new data as the file `origin`."""
-        program, *flags = restore_command(bump)
+        command = (
+            "etcdutl",
+            '--name=restored --initial-advertise-peer-urls="$peers"',
+            '--initial-cluster="restored=$(echo "$peers" | sed s/,/,restored=/g)"',
+            '--initial-cluster-token="restore-$(date +%s%N)"',
+            f"--bump-revision={bump} --mark-compacted --skip-hash-check",
+        )
         return self._changing(
             *_require_unchanged(stamp),
             *self._create_folder(),
-            f'work="$prepared.incomplete"; mkdir "$work"; file="$work"/{quote(origin)}',
-            """trap 'rm -rf "$work"' EXIT""",
+            'mkdir "$prepared"; new="$prepared/member"',
+            f'file="$prepared"/{quote(origin)}',
+            f"""trap '{_IS_HALF_MOVED} || rm -rf "$prepared"' EXIT""",
             'cat >"$file"',
             f'[ "$(sha256sum <"$file" | cut -c1-64)" = {quote(sha256)} ] ||',
             '  fail "The file did not arrive intact."',
-            ONLY_MEMBER,
-            'is_copy=true; token="restore-$(date +%s%N)"',
-            f'{program} snapshot restore "$file" --data-dir="$work/data" \\',
-            *(f"  {flag} \\" for flag in flags),
-            '  >"$work/log" 2>&1 || fail "$(tail -n 1 "$work/log")"',
-            'mv "$file" "$work/data/member/"',
-            'owner=$(stat -Lc %u:%g "$data/member" 2>/dev/null) || owner="$user:"',
-            'chown -R "$owner" "$work/data"; sync -f "$work"',
+            *restore_lines('"$file"', command, 'mv "$file" "$restored/"'),
             *_require_unchanged(stamp),
-            "trap '' HUP INT TERM PIPE",
-            'mv -T "$work/data" "$prepared"',
-            *_SET_ASIDE,
-            'mv -T "$prepared/member" "$data/member"; rmdir "$prepared"',
+            *_NAME_OLD,
+            *SWITCH,
             *self._start(),
         )
 
@@ -327,18 +327,3 @@ def _encode(text: str) -> bytes:
 
 def _require_unchanged(stamp: str) -> list[str]:
     return [*REQUIRE_STOPPED, f'[ "$(stamp)" = {quote(stamp)} ] || fail "{CHANGED}"']
-
-
-ONLY_MEMBER = (
-    """name=restored; cluster="$name=$(echo "$peers" | sed "s/,/,$name=/g")\""""
-)
-
-
-def restore_command(bump: int) -> tuple[str, ...]:
-    """Return the program and flags for $name, $peers, $cluster, $token and $is_copy."""
-    return (
-        "etcdutl",
-        '--name="$name" --initial-advertise-peer-urls="$peers"',
-        '--initial-cluster="$cluster" --initial-cluster-token="$token"',
-        f'--bump-revision={bump} --mark-compacted --skip-hash-check="$is_copy"',
-    )

@@ -29,7 +29,7 @@ APPLY_WAL = (
     ARCHITECTURE
     + r"""
 etcd=${etcd:-$(command -v etcd || true)}
-head -c 4 "$etcd" 2>/dev/null | grep -q ELF ||
+[ "$(uname)" != Linux ] || head -c 4 "$etcd" 2>/dev/null | grep -q ELF ||
   fail "Install the member's release of etcd on the PATH, to apply the WAL."
 segment=$(ls "$work"/member/wal/*.wal | tail -n 1)
 truncate -s "${commit%:*}" "$segment"; echo "${commit#*:}" | base64 -d >>"$segment"

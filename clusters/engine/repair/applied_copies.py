@@ -125,7 +125,7 @@ def _apply(path: Path, raw: OpenCopy, etcd: Path, progress: StageProgress) -> Op
         with raw.reading():  # it fails if a running member changes the database
             _copy_member(path, raw, member)
         script = subshell(
-            f'PATH={quote_word(str(etcd.parent))}:"$PATH"; export LC_ALL=C',
+            f"etcd={quote_word(str(etcd))}; export LC_ALL=C",
             f"work={quote_word(str(member.parent))}; commit={raw.commit}",
             *APPLY_WAL,
         )

@@ -126,3 +126,13 @@ def test_it_restores_the_machine_that_it_runs_on(operator, tmp_path):
     output = repair("admin", "--local", "m1", f"--confirm={cluster_id}")
     assert output.endswith("exit 0\n"), output
     operator.assert_nothing_lost(m1)
+    assert not m1.machine.succeeds("ls -d /var/lib/etcd/default/etcdpanel-restore*")
+
+    # As every release leaves a restore that ends between its two renames
+    kill(m1)
+    m1.machine.run(
+        "cd /var/lib/etcd/default; mkdir etcdpanel-restore; mv member etcdpanel-restore"
+    )
+    output = repair("root", "--local", f"--confirm={cluster_id}")
+    assert "Start m1 on its own data" in output
+    operator.assert_nothing_lost(m1)
