@@ -71,7 +71,6 @@ def list_warnings(
     plan: Plan, facts: Facts, installers: Sequence[Installer], *, has_password: bool
 ) -> Iterator[Text]:
     """Yield what the operator must know or do before the steps run."""
-    yield from (one.restarts for one in facts.machines if one.restarts)
     if has_password and all(one.state is not State.SERVES for one in facts.machines):
         yield say("The password is not checked yet, because that needs a quorum.")
     if any(kind == "NOSPACE" for kind, _ in plan.kept.data.alarms):

@@ -60,6 +60,10 @@ show addresses "$(hostname -I 2>/dev/null || ip -o address | tr / ' ')"
 read_ids "$wal"; show cluster_id "$wal_id"; show member_id "$own_id"
 show stamp "$(stamp)"; flag is_locked runs; flag has_data has_data
 flag has_member [ -d "$data/member" ]
+id -- "$user" >/dev/null 2>&1 || show denied "$user"
+[ "$user" = root ] || [ ! -d "$home" ] ||
+  [ -z "$(find "$home/" -maxdepth 0 ! -user "$user" ! -perm /022)" ] ||
+  show denied "$user"
 show size "$(du -cbL "$db" "$wal"/*.wal 2>/dev/null | tail -n 1 | cut -f1)"
 folder="$home"; until [ -d "$folder" ]; do folder=$(dirname "$folder"); done
 show free "$(df -B1 --output=avail "$folder" | tail -n 1)"
@@ -300,6 +304,8 @@ class MachineScripts:
 
     def _stop(self) -> list[str]:
         lines = [
+            # Without its links, only this folder shows a template's instance.
+            'case "$unit" in *@*) install -d "/etc/systemd/system/$unit.d" ;; esac',
             f"rm -f {_LINKS}",
             'systemctl daemon-reload; systemctl stop -- "$unit"',
         ]

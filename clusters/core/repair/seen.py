@@ -215,6 +215,14 @@ class Seen(Output):
                 path=setup.config or setup.source,
             )
             yield REPLACING, text
+        hooks = ("ExecStartPre", "StateDirectory", "DynamicUser")  # they may see to it
+        if self["denied"] and not (setup.unit and any(map(setup.unit.get, hooks))):
+            text = say(
+                "The user {name} is missing, or cannot write to {path}. Correct that.",
+                name=self["denied"],
+                path=setup.data_dir,
+            )
+            yield _STARTING, text
         if not self["tools"]:
             text = say(
                 "A restore needs etcdutl 3.5.10 or later on its PATH. Install it."

@@ -95,6 +95,9 @@ def read_service(facts: Mapping[str, str], files: Files) -> Setup:
         is_known = path == launch.program
         setup = setup if is_known else Setup(source=unit.path, unit=unit)
         setup = replace(setup, fault=_describe_missing(path))
+    if unit.path.startswith("/run/systemd/transient/"):
+        text = say("Its unit would vanish with a stop. Put it in /etc/systemd/system.")
+        setup = replace(setup, fault=text)
     if unit.is_masked:
         text = say("Its unit is masked. Run: systemctl unmask {unit}", unit=unit.name)
         setup = replace(setup, fault=text)

@@ -216,8 +216,9 @@ class Observer(Closing):
             data = replace(served[cluster.id, min(cluster.serving)], member_id=key)
         obstacles = self._require_endpoint(machine, answers=answers) | seen.obstacles
         if data and state is State.SERVES and not seen.find_program(data.version):
-            obstacles |= dict.fromkeys(REPLACING, describe_needed_etcd(data.version))
-        known = {one.seen["cluster_id"] for one in self.machines.values()}
+            needed = describe_needed_etcd(data.version)
+            obstacles = dict.fromkeys(REPLACING, needed) | obstacles
+        known = {one.seen["cluster_id"] for one in self.machines.values()} - {"0"}
         obstacles |= seen.guard_strays(known | {c.id for c in self.endpoints.clusters})
         is_looping = seen.is_restarting and state is not State.SERVES
         return MachineFacts(

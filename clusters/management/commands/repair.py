@@ -207,6 +207,8 @@ class Command(StandaloneCommand):
             facts, self._builder
         )
         self._show(output.machine_lines(machines))
+        loops = [one.restarts for one in facts.machines if one.restarts]
+        self._note(map(hide_strings, loops) if self._args.redact else loops)
         request.require_known_members(choices, facts)
         try:
             plan = plan_repair(facts, choices)

@@ -79,7 +79,9 @@ def test_force_new_cluster_is_removed_and_links_and_masks_are_kept(operator):
     listed = list_members(operator, m1)
     assert "systemctl unmask etcd.service" in operator.run(members, code=3)
     assert list_members(operator, m1) == listed
-    m3.machine.run("systemctl unmask etcd.service")
+    m3.machine.run(f"systemctl unmask etcd.service; chown root {DATA}")
+    assert "cannot write to" in operator.run(members, code=3)
+    m3.machine.run(f"chown etcd {DATA}")
     assert "1. Remove force-new-cluster" in operator.repair(members)
     assert m2.machine.run(f"readlink {UNIT}") == "/opt/etcd.service\n"
     assert_survives_reboot(operator)
@@ -147,7 +149,7 @@ def test_an_uncertain_data_directory_is_never_guessed(operator):
     assert "Check --data-dir" in operator.run([m3], "--data-dir=/var/lib/no", code=3)
     operator.repair([m3], f"--data-dir={DATA}")
     said = operator.run([m3], f"--data-dir={DATA}", "--member=m3", code=3)
-    assert "Install it" in said or "run etcd directly" in said
+    assert "run etcd directly" in said
     assert list_members(operator, m1) == listed
     assert_survives_reboot(operator)
 
