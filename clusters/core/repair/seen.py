@@ -82,6 +82,13 @@ class Seen(Output):
             raise refusals.other_data(name, self.setup.data_dir, other)
         if not self["has_data"] and data_dir in self.list_strays():
             raise refusals.other_data(name, self.setup.data_dir, data_dir)
+        if self.is_given and not (self["has_member"] or self["old"]):
+            text = say(
+                "{path} does not exist. Check --data-dir. If it is right, and the data "
+                "is lost, create that folder.",
+                path=f"{self.setup.data_dir}/member",
+            )
+            raise refusals.obstacle(name, text)
 
     def try_edits(self, files: Files) -> dict[StepKind, Mapping[str, str] | None]:
         urls = self.get_urls("peers")
@@ -191,13 +198,6 @@ class Seen(Output):
 
     def _list_data_obstacles(self) -> Iterator[tuple[Sequence[StepKind], Text]]:
         setup = self.setup
-        if self.is_given and not (self["has_member"] or self["old"]):
-            text = say(
-                "{path} does not exist. Check --data-dir. If it is right, and the data "
-                "is lost, create that folder.",
-                path=f"{setup.data_dir}/member",
-            )
-            yield REPLACING, text
         if setup.wal_dir not in {"", f"{setup.data_dir}/member/wal"}:
             text = say(
                 "Data whose WAL is in {path} cannot be replaced. Stop etcd, move that "

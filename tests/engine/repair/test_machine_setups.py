@@ -54,9 +54,9 @@ def test_each_style_is_started_restored_and_joined(operator):
 
     for member in (m2, m3):
         member.machine.run(f"rm -r {shlex.quote(member.data_dir)}")
-    operator.repair(members)
+    assert ".before-repair-" in operator.repair(members)
     operator.write("/b/", 2)
-    assert ".before-repair-" in operator.repair([m1], "--member=m1")
+    operator.repair([m1], "--member=m1")
     for member, (files, unit) in zip(members, before, strict=True):
         assert {*files.splitlines()} <= {*member.machine.run(modes).splitlines()}
         assert member.machine.run(vendor) == unit
