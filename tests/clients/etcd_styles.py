@@ -93,7 +93,7 @@ def list_styles(settings: Mapping[str, str]) -> dict[str, tuple[str, dict[str, s
                 "#!/bin/sh\nset -ea\n. /etc/etcd/vars  # the settings\n"
                 f'mkdir -p "$ETCD_DATA_DIR"\nexec {etcd} "$@" 2>&1\n'
             ),
-            "/etc/etcd/vars": _variables(whole),
+            "/etc/etcd/vars": _variables(whole).replace("ETCD_I", "export ETCD_I"),
         },
     }
     styles["dynamic_user"] = {

@@ -10,7 +10,7 @@ UNKNOWN = "\0"
 # Stands for the content of a program, or of a very large file.
 BINARY = "\x7fELF"
 ASSIGNMENT = re.compile(
-    r"""^[ \t]*(?:export )?(?P<name>\w+)[ \t]*=
+    r"""^[ \t]*(?:export[ ]+)?(?P<name>\w+)[ \t]*=
     (?P<quoted>(?:[ \t]*(?:'[^']*'|"(?:\\[\s\S]|[^"\\])*"))*)
     (?P<rest>(?:\\[\s\S]|[^\\\n])*)\n?""",
     re.MULTILINE | re.VERBOSE,
