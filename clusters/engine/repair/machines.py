@@ -46,7 +46,7 @@ class RemoteMachine(Closing):
         self.seen, self.installer = Seen(), INSTALLERS[OTHER]
         self._label, self._host = route.member, route.host
         self._data_dir = self._unit = ""
-        self._files = Files(self._fetch)
+        self._files, self._panicked = Files(self._fetch), ("", "")
         self._copy: tuple[str, OpenCopy] | None = None
 
     @property
@@ -130,8 +130,16 @@ class RemoteMachine(Closing):
         return say("Its log says: {line}", line=quote(last, 600)) if last else NOTHING
 
     def describe_restarts(self) -> Text:
+        """Return the note about a restart loop, and remember one that is a panic."""
+        if "panic" in str(error := self.read_last_error()):
+            self._panicked = self.seen["cluster_id"], self.seen["member_id"]
         text = say("etcd keeps restarting on {name}.", name=self.name)
-        return join_sentences(text, self.read_last_error())
+        return join_sentences(text, error)
+
+    @property
+    def has_panicked(self) -> bool:
+        """Whether etcd has kept panicking on this data, so that a start is useless."""
+        return self._panicked == (self.seen["cluster_id"], self.seen["member_id"])
 
     def read_data(self, progress: StageProgress) -> tuple[OpenCopy, bool]:
         """Return a copy of its data with the WAL applied, and whether it is new."""

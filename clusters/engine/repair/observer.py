@@ -221,6 +221,9 @@ class Observer(Closing):
         known = {one.seen["cluster_id"] for one in self.machines.values()} - {"0"}
         obstacles |= seen.guard_strays(known | {c.id for c in self.endpoints.clusters})
         is_looping = seen.is_restarting and state is not State.SERVES
+        restarts = machine.describe_restarts() if is_looping else NOTHING
+        if data and machine.has_panicked and state is not State.SERVES:
+            data = replace(data, can_start=False)
         return MachineFacts(
             name=machine.name,
             state=state if seen.runs and not is_looping else State.STOPPED,
@@ -230,7 +233,7 @@ class Observer(Closing):
             free=int(seen["free"] or 0),
             version=seen.version,
             is_forced=seen.is_forced,
-            restarts=machine.describe_restarts() if is_looping else NOTHING,
+            restarts=restarts,
             obstacles=obstacles,
         )
 
