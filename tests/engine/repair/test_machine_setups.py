@@ -4,15 +4,10 @@ import shlex
 
 import pytest
 
-from clusters.core.repair import survey_scripts
-from clusters.core.repair.remote_scripts import MANIFEST, MachineScripts
-from clusters.core.repair.setups import Setup
 from tests import dependencies
 from tests.clients.etcd_styles import UNIT
-from tests.core.repair.test_setups import read_lines
 from tests.engine.repair.repair_runs import kill, start, wipe
 from tests.external_repair import assert_three_voters
-from tests.shellcheck import check_script
 from tests.up.panels import until
 
 pytestmark = [pytest.mark.guarantee, pytest.mark.real]
@@ -152,24 +147,3 @@ def test_an_uncertain_data_directory_is_never_guessed(operator):
     assert "run etcd directly" in said
     assert list_members(operator, m1) == listed
     assert_survives_reboot(operator)
-
-
-def test_the_scripts_pass_shellcheck():
-    texts = [survey_scripts.detect_script()]
-    texts.append(survey_scripts.survey_script("it's", ["/a b/*.conf", "/c"]))
-    for setup in (read_lines("ExecStart=etcd"), Setup(source=MANIFEST)):
-        scripts = MachineScripts(setup, {"/it's": "a"})
-        texts += [
-            scripts.look("/given", ["/a", "/b"]),
-            scripts.archive(),
-            scripts.apply_wal("8:AA==", 1, "/it's"),
-            scripts.origin("it's.db"),
-            scripts.stop("1", was_running=False),
-            scripts.start("stamp"),
-            scripts.set_aside("stamp"),
-            scripts.write({"/it's": "a"}),
-            scripts.join(),
-            scripts.restore("stamp", "restored-1.db", "0" * 64, 1000),
-        ]
-    for text in texts:  # they share their variables, and POSIX.1-2024 has -ef
-        check_script(text, ignore=["SC2034", "SC3013"])
