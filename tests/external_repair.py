@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import tempfile
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -77,7 +78,7 @@ class Operator:
     def __init__(self, etcd: ExternalEtcd, folder: Path) -> None:
         self.etcd, self.folder, self.desk = etcd, folder, folder
         self.steps: dict[str, list[dict[str, str]]] = {}
-        self.kept, self._exports, self._count = Path(), {}, 0
+        self.kept, self._exports = Path(), {}
         (folder / "bin").mkdir(exist_ok=True)
         for program in programs(etcd.line):
             (folder / "bin" / program.name).unlink(missing_ok=True)
@@ -86,9 +87,7 @@ class Operator:
     def follow(self, steps: Iterable[Mapping[str, Any]]) -> None:
         """Begin other steps, in a new directory."""
         self.steps = {step["name"]: step["scripts"] for step in steps}
-        self._count += 1
-        self.desk, self._exports = self.folder / f"desk-{self._count}", {}
-        self.desk.mkdir(exist_ok=True)
+        self.desk, self._exports = Path(tempfile.mkdtemp(dir=self.folder)), {}
 
     def diagnose(self, *flags: str) -> dict[str, Any]:
         """Get the steps, if there are any, and return the report."""

@@ -120,7 +120,7 @@ def writer(member, pause=0.0):
 
 def assert_commands_show_the_orders(etcd, commands, folder, **variables):
     printed = run_printed(etcd.line, "\n".join(commands), folder, **variables)
-    assert f"node-3.db: {ORDERS} (/orders/" in " ".join(printed.split())
+    assert f"Loses {ORDERS} keys (/orders/" in " ".join(printed.split())
     assert len([*folder.glob("compare.*/node-?.db")]) == 3
 
 
