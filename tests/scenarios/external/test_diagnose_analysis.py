@@ -254,7 +254,7 @@ def test_a_member_that_serves_a_wrong_value_is_named_and_rebuilt(tmp_path, line)
         assert (report["exit"], report["findings"][0]["code"]) == (5, "differs")
         assert "The data of node-3 differs" in report["findings"][0]["message"]
         assert "restart" not in [step["name"] for step in report["repairs"][0]["steps"]]
-        follow_repair(Operator(etcd, tmp_path), report, "cluster")
+        follow_repair(Operator(etcd, tmp_path), report, "node-1")
         assert "good" in etcdctl(line, [wrong.url], None, "get", KEY).stdout
         with writing(etcd, KEY):
             report = read_report(*connection_flags(etcd), "--analyze")

@@ -151,11 +151,12 @@ def test_diagnose_finds_an_outvoted_copy_and_its_advice_keeps_it(tmp_path, line,
             operator.replace_data()
         else:
             etcd.etcdctl("move-leader", f"{read(good).member_id:x}")
-            for member in wrong:
+            # A rebuilt member equals the good one, and is then the first such choice.
+            for member, kept in zip(wrong, (good, wrong[0]), strict=True):
                 report = operator.diagnose(f"--member={member.name}")
                 assert "differs" in report["found"]
                 assert "move-leader" in str(report["repairs"][0]["notes"])
-                follow_repair(operator, report, good.name)
+                follow_repair(operator, report, kept.name)
         assert count_orders(etcd) == [ORDERS] * 3
         assert "Data consistency" in read_report(*flags, "--analyze")["passed"]
 
