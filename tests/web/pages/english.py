@@ -33,6 +33,7 @@ UNTRANSLATED = {
     *("ago", "latest", "offsite", "app", "services", "image", "snapshot"),
     *("auth", "enable", "user", "password"),
     *("sh", "bash", "systemctl", "disable", "DATA", "ls"),
+    *("stop", "existing", "new", "before", "copies"),
     *("jq", "SCOPE"),
     # Of the sample rows
     *("root", "demo", "world", "pretended", "engine", "docker", "nginx", "pid"),
