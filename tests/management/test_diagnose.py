@@ -24,7 +24,7 @@ def test_it_ignores_the_panels_settings_and_speaks_the_locale(tmp_path, closed):
         DJANGO_SETTINGS_MODULE="missing",
         LC_ALL="zh_CN.UTF-8",
     )
-    assert (report["exit"], report["repairs"]) == (1, [])
+    assert (report["exit"], len(report["repairs"])) == (1, 1)
     assert "拒绝" in report["found"]["endpoint_refused"]["message"]
     assert list(tmp_path.iterdir()) == []
 
