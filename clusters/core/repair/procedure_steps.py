@@ -173,7 +173,7 @@ def join_steps(
         flags = (
             f"{'--learner ' * has_learners}--peer-urls={machines.format_peers(name)}"
         )
-        add = f"member add {flags} -- {machines.format_name(name)}"
+        add = ("member add", flags, "--", machines.format_name(name))
         text = say(
             "If etcd calls the cluster unhealthy, wait 10 seconds and try again. Only "
             "once the member is added, rename its old data; skip that on a machine "
@@ -186,7 +186,7 @@ def join_steps(
             say("Add {name} again", name=name),
             sentences(first, machines.describe_unknown(name), text),
             (
-                Script("", machines.format_etcdctl(machines.list_urls(voters), add)),
+                Script("", machines.format_etcdctl(machines.list_urls(voters), *add)),
                 Script(name, format_set_aside(folder)),
             ),
         )

@@ -143,7 +143,7 @@ def _replace_member(
     # An interrupted repair leaves a member that never started, and blocks the next.
     unstarted = [one.id for one in machines.source.members if not one.name]
     if ids := [machines.members[name].id] if is_listed else unstarted:
-        lines = (machines.format_etcdctl(urls, f"member remove {key}") for key in ids)
+        lines = (machines.format_etcdctl(urls, "member remove", key) for key in ids)
         yield ManualStep(
             "remove",
             say("Remove {name} from the cluster", name=name),

@@ -178,9 +178,10 @@ class Machines:
         ]
 
     @staticmethod
-    def format_etcdctl(urls: Sequence[str], command: str) -> str:
+    def format_etcdctl(urls: Sequence[str], *words: str) -> str:
         """Use the variable, since etcdctl refuses the flag if the user has set it."""
-        return f"ETCDCTL_ENDPOINTS={shlex.quote(','.join(urls))} etcdctl {command}"
+        endpoints = shlex.quote(",".join(urls))
+        return f"ETCDCTL_ENDPOINTS={endpoints} etcdctl {' '.join(words)}"
 
     def format_command(self, command: str, *flags: str) -> str:
         """Return an `etcdpanel` command that dials every member."""
@@ -205,4 +206,5 @@ class Machines:
         words += [f"--keep={keep}"] if keep else []
         if not source.cluster:
             return self.format_command("diagnose", *words)
-        return f"etcdpanel cluster repair-commands {source.cluster} {shlex.join(words)}"
+        arguments = shlex.join([source.cluster, *words])
+        return f"etcdpanel cluster repair-commands {arguments}"
