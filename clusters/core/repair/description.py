@@ -30,7 +30,7 @@ def describe_state(machine: MachineFacts) -> Text:
 def describe_step(step: Step, plan: Plan, facts: Facts) -> Text:
     name = step.name
     text = {
-        StepKind.UNFORCE: say(
+        StepKind.REMOVE_FORCE: say(
             "Remove force-new-cluster from the settings of {name}. With it, the next "
             "start would remove the other members.",
             name=name,

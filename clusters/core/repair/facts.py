@@ -12,7 +12,7 @@ from clusters.core.text import NOTHING, Text
 class StepKind(StrEnum):
     """A change. STOP also disables etcd, and RESTORE and JOIN set old data aside."""
 
-    UNFORCE = "remove_force_new_cluster"
+    REMOVE_FORCE = "remove_force_new_cluster"
     STOP = "stop"
     START = "start"
     DEFRAGMENT = "defragment"

@@ -75,7 +75,7 @@ for other in "$given" "$home"/* "${home%/*}" "${home%/*}"/*etcd* /var/lib/etcd \
   /var/lib/etcd/*; do
   [ -f "$other/member/snap/db" ] && [ ! "$other" -ef "$data" ] || continue
   flock -n "$other/member/snap/db" true || continue
-  read_ids "$other/member/wal"; show stray "$wal_id $other"
+  read_ids "$other/member/wal"; show other_data "$wal_id $other"
 done
 show_programs() {
   for each; do
@@ -99,7 +99,7 @@ _SHOW_OPEN = r"""group=$(systemctl show -p ControlGroup -- "$unit" | cut -d= -f2
 for pid in $(cat "/sys/fs/cgroup${group:-/none}/cgroup.procs" \
   "/sys/fs/cgroup/systemd${group:-/none}/cgroup.procs" 2>/dev/null); do
   find "/proc/$pid/fd" -lname '*/member/snap/db' 2>/dev/null | while read -r open; do
-    [ "$open" -ef "$db" ] || show other_db "$(readlink "$open" || true)"
+    [ "$open" -ef "$db" ] || show open_db "$(readlink "$open" || true)"
   done
 done"""
 # The names begin with a dot, so that neither the kubelet nor a wildcard finds them.

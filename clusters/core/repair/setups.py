@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from clusters.core.repair.unit_files import UNKNOWN, Files, Unit
-from clusters.core.repair.wrappers import ETCD, Launch
+from clusters.core.repair.wrappers import ETCD, CommandTrace
 from clusters.core.text import NOTHING, Text, say
 
 PEERS, FORCE = "initial-advertise-peer-urls", "force-new-cluster"
@@ -74,25 +74,25 @@ def read_service(facts: Mapping[str, str], files: Files) -> Setup:
     unit = Unit(facts, files)
     variables = unit.read_environment()
     folder = unit.get("WorkingDirectory").removeprefix("-").replace("~", UNKNOWN)
-    launch = Launch(variables, folder or "/", files, facts["Hostname"])
-    launch.follow(unit.read_command(variables))
+    trace = CommandTrace(variables, folder or "/", files, facts["Hostname"])
+    trace.follow(unit.read_command(variables))
     setup = Setup(
-        source=unit.path, unit=unit, program=launch.program, scripts=launch.scripts
+        source=unit.path, unit=unit, program=trace.program, scripts=trace.scripts
     )
 
     def locate(path: str) -> str:
-        path = posixpath.join(launch.folder, path)
+        path = posixpath.join(trace.folder, path)
         is_private = unit.get("PrivateTmp") and re.match("(/var)?/tmp/", path)
         return "" if is_private or any(map(unit.get, _OTHER_PATHS)) else path
 
     needed = unit.read_variable_files()
-    if launch.program:
-        needed[launch.program] = files.get(launch.program)
-        setup = _configure(setup, launch.arguments, launch.variables, files, locate)
-    elif _is_container_of(unit, launch, variables.get("ETCD_DATA_DIR", UNKNOWN)):
+    if trace.program:
+        needed[trace.program] = files.get(trace.program)
+        setup = _configure(setup, trace.arguments, trace.variables, files, locate)
+    elif _is_container_of(unit, trace, variables.get("ETCD_DATA_DIR", UNKNOWN)):
         setup = _configure(setup, (), variables, files, locate)
     for path in (path for path, text in needed.items() if text is None):
-        is_known = path == launch.program
+        is_known = path == trace.program
         setup = setup if is_known else Setup(source=unit.path, unit=unit)
         setup = replace(setup, fault=_describe_missing(path))
     if unit.path.startswith("/run/systemd/transient/"):
@@ -104,11 +104,11 @@ def read_service(facts: Mapping[str, str], files: Files) -> Setup:
     return setup
 
 
-def _is_container_of(unit: Unit, launch: Launch, data_dir: str) -> bool:
+def _is_container_of(unit: Unit, trace: CommandTrace, data_dir: str) -> bool:
     """Recognize a container like kubespray's, with the unit's variables and paths."""
     texts = [
         *unit.list_values("ExecStart"),
-        *unit.files.match(*launch.scripts).values(),
+        *unit.files.match(*trace.scripts).values(),
     ]
     text, paths = " ".join(texts), list(unit.read_variable_files())
     return (

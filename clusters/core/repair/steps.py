@@ -78,7 +78,9 @@ class StepPlanner:
             plan = self._keep_quorum(majority)
         else:
             plan = (not serving and self._start_majority()) or self._restore()
-        forced = (Step(StepKind.UNFORCE, m.name) for m in self._machines if m.is_forced)
+        forced = (
+            Step(StepKind.REMOVE_FORCE, m.name) for m in self._machines if m.is_forced
+        )
         plan = replace(plan, steps=(*forced, *plan.steps))
         for step in plan.steps:
             self._check(step)

@@ -31,7 +31,7 @@ class _UncertainError(Exception):
     """Only running the command would show what it does."""
 
 
-class Launch:
+class CommandTrace:
     """The process that a command ends in. `program` is empty unless that is etcd."""
 
     def __init__(

@@ -15,6 +15,11 @@ from clusters.core.alerts.conditions import join_sentences
 from clusters.core.closing import Closing
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.repair import refusals
+from clusters.core.repair.inspection import (
+    Inspection,
+    choose_setup,
+    describe_needed_etcd,
+)
 from clusters.core.repair.remote_scripts import KUBEADM, MachineScripts
 from clusters.core.repair.request import Route
 from clusters.core.repair.restore_targets import (
@@ -23,7 +28,6 @@ from clusters.core.repair.restore_targets import (
     OTHER,
     RestoreTarget,
 )
-from clusters.core.repair.seen import Seen, choose, describe_needed_etcd
 from clusters.core.repair.setting_edits import Changes, edit
 from clusters.core.repair.survey_scripts import Output, detect_script, survey_script
 from clusters.core.repair.unit_files import Files
@@ -43,7 +47,7 @@ class RemoteMachine(Closing):
 
     def __init__(self, route: Route) -> None:
         self.name, self.shell = route.member or route.host, Shell(route)
-        self.seen, self.installer = Seen(), INSTALLERS[OTHER]
+        self.seen, self.installer = Inspection(), INSTALLERS[OTHER]
         self._label, self._host = route.member, route.host
         self._data_dir = self._unit = ""
         self._files, self._panicked = Files(self._fetch), ("", "")
@@ -69,7 +73,7 @@ class RemoteMachine(Closing):
             raise refusals.unsupported(self.name, target.installer)
         candidates = ("",) if self.installer is KUBEADM else ("", *units)
         found = [one for unit in candidates if (one := self._survey(unit)).setup.source]
-        chosen = choose(self.name, self._label, found)
+        chosen = choose_setup(self.name, self._label, found)
         if not chosen or (detected["installer"] and not chosen.setup.settings):
             raise refusals.unsupported(self.name, detected["installer"] or OTHER)
         self._unit, self._files = chosen["Id"], Files(self._fetch)
@@ -106,11 +110,11 @@ class RemoteMachine(Closing):
         if found != changes or self.seen.is_forced:
             raise refusals.obstacle(self.name, self.seen.describe_uneditable())
 
-    def _survey(self, unit: str) -> Seen:
+    def _survey(self, unit: str) -> Inspection:
         """Read the files that were needed last time at once."""
         output = Output(self.run(survey_script(unit, self._files.asked)))
         self._files = Files(self._fetch, self._files.asked, output.read_files())
-        return Seen.read(output, self._files)
+        return Inspection.read(output, self._files)
 
     def _fetch(self, patterns: Sequence[str]) -> dict[str, str]:
         return Output(self.run(survey_script("", patterns))).read_files()

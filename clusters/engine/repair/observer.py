@@ -21,7 +21,7 @@ from clusters.core.external.survey import EndpointAnswer
 from clusters.core.repair import refusals
 from clusters.core.repair.copies import Comparison, DataCopy
 from clusters.core.repair.facts import Facts, MachineFacts, State, StepKind
-from clusters.core.repair.seen import REPLACING, describe_needed_etcd, parse_minor
+from clusters.core.repair.inspection import REPLACING, describe_needed_etcd, parse_minor
 from clusters.core.text import NOTHING, Text, say
 from clusters.engine.repair.endpoints import Endpoints, SeenCluster
 from clusters.engine.repair.machines import RemoteMachine
@@ -219,7 +219,9 @@ class Observer(Closing):
             needed = describe_needed_etcd(data.version)
             obstacles = dict.fromkeys(REPLACING, needed) | obstacles
         known = {one.seen["cluster_id"] for one in self.machines.values()} - {"0"}
-        obstacles |= seen.guard_strays(known | {c.id for c in self.endpoints.clusters})
+        obstacles |= seen.rule_out_misplaced_data(
+            known | {c.id for c in self.endpoints.clusters}
+        )
         is_looping = seen.is_restarting and state is not State.SERVES
         restarts = machine.describe_restarts() if is_looping else NOTHING
         if data and machine.has_panicked and state is not State.SERVES:
@@ -228,7 +230,7 @@ class Observer(Closing):
             name=machine.name,
             state=state if seen.runs and not is_looping else State.STOPPED,
             data=data and replace(data, origin=origins.get(data.cluster_id, "")),
-            peer_urls=seen.get_urls("peers"),
+            peer_urls=seen.peer_urls,
             is_enabled=bool(seen["is_enabled"]),
             free=int(seen["free"] or 0),
             version=seen.version,
@@ -247,7 +249,7 @@ class Observer(Closing):
         text = say(
             "No endpoint leads to it. Add its client URL ({urls}) to --endpoints, or "
             "give --cluster.",
-            urls=",".join(machine.seen.get_urls("clients")),
+            urls=",".join(machine.seen.client_urls),
         )
         return dict.fromkeys((StepKind.START, StepKind.JOIN, StepKind.RESTORE), text)
 
@@ -262,7 +264,7 @@ class Observer(Closing):
             if is_own or not answer.report.reachable or (all(key) and key in found):
                 continue
             for one in self.machines.values():
-                if answer.url in one.seen.get_urls("clients") and one.seen.runs:
+                if answer.url in one.seen.client_urls and one.seen.runs:
                     raise refusals.other_data(one.name, one.seen.setup.data_dir)
             clusters = (one for one in self.endpoints.clusters if one.id == key[0])
             member = next((one.get_member(key[1]) for one in clusters), None)
@@ -315,7 +317,7 @@ def _is_of(answer: EndpointAnswer, machine: RemoteMachine) -> bool:
 
 
 def _leads_to(url: str, machine: RemoteMachine) -> bool:
-    if url in machine.seen.get_urls("clients"):
+    if url in machine.seen.client_urls:
         return True
     with suppress(OSError):
         found = socket.getaddrinfo(urlsplit(url).hostname, None)

@@ -56,7 +56,7 @@ class Runner:
 
     def run(self) -> None:
         handlers = {
-            StepKind.UNFORCE: self._unforce,
+            StepKind.REMOVE_FORCE: self._remove_force,
             StepKind.STOP: self._stop,
             StepKind.START: self._start,
             StepKind.DEFRAGMENT: self._defragment,
@@ -139,7 +139,7 @@ class Runner:
 
     # The steps
 
-    def _unforce(self, step: Step) -> None:
+    def _remove_force(self, step: Step) -> None:
         machine = self._observer.machines[step.name]
         cluster = self._observer.endpoints.find(machine.seen["cluster_id"])
         serves = cluster and machine.seen["member_id"] in cluster.serving
@@ -224,7 +224,7 @@ class Runner:
 
     def _join(self, step: Step) -> None:
         machine = self._observer.machines[step.name]
-        peers = machine.seen.get_urls("peers")
+        peers = machine.seen.peer_urls
         machine.run(machine.scripts.set_aside(machine.seen["stamp"]))
 
         def find(members: tuple[ExternalMember, ...]) -> ExternalMember | None:

@@ -34,7 +34,7 @@ def open_session(request: RepairRequest, progress: StageProgress) -> Iterator[Ob
         _require_distinct([machine.name for machine in machines] + list(snapshots))
         endpoints = Endpoints(request.settings, request.seconds)
         if request.with_advertised:
-            endpoints.add([url for m in machines for url in m.seen.get_urls("clients")])
+            endpoints.add([url for m in machines for url in m.seen.client_urls])
         yield stack.enter_context(Observer(machines, endpoints, snapshots, progress))
 
 

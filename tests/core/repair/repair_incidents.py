@@ -70,6 +70,7 @@ class Machine:
     leads: bool = False
     is_cut_off: bool = False
     is_gone: bool = False
+    is_forced: bool = False
 
 
 class World:
@@ -261,6 +262,7 @@ class World:
                     peer_urls=(one.name,) * (has_shell or serves),
                     has_shell=has_shell,
                     is_enabled=one.runs,
+                    is_forced=has_shell and one.is_forced,
                 )
             )
         snapshots = {
@@ -330,6 +332,7 @@ class Incident:
         self.has_clients = rng.random() < 0.5
         self.owed, self.excused, self.started = set(), set(), set()
         self.interruptions = 3
+        world.machines["m1"].is_forced = seed % 4 == 0
 
     def play(self):
         """Repair what can be reached, and then again after every machine is back."""
@@ -346,6 +349,7 @@ class Incident:
         left = [one for one in world.machines.values() if not one.is_gone]
         assert len(world.quorums) == 1, "there is not exactly one cluster"
         assert all(map(world.serves, left)), "a machine does not serve"
+        assert not any(one.is_forced for one in left), "force-new-cluster is left"
         assert not self.owed - self.excused - {*left[0].disk.writes}, "writes are lost"
 
     def _repair(self):
@@ -518,7 +522,11 @@ class Incident:
         given_up = {m.name for m in plan.losses if m.consent in self.choices.given_up}
         for name in given_up:
             self.excused |= {*world.machines[name].disk.writes} - {*kept.writes}
-        if step.kind is StepKind.STOP:
+        starts = step.kind in {StepKind.START, StepKind.RESTORE, StepKind.JOIN}
+        assert not (starts and machine.is_forced), "it would remove the other members"
+        if step.kind is StepKind.REMOVE_FORCE:
+            machine.is_forced = False
+        elif step.kind is StepKind.STOP:
             before = len(world.quorums)
             world.stop(machine)
             is_kept = len(world.quorums) == before or machine.disk.revision == 1

@@ -33,7 +33,7 @@ def play(seeds):
             error.add_note("\n".join([f"Seed {seed}:", *incident.log]))
             raise
         seen += incident.seen
-    steps = {*StepKind} - {StepKind.DEFRAGMENT, StepKind.DISARM, StepKind.UNFORCE}
+    steps = {*StepKind} - {StepKind.DEFRAGMENT, StepKind.DISARM}
     assert {*steps, "choice", "changed", "healed", "interrupted", "loss"} <= {*seen}
 
 

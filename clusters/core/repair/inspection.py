@@ -36,16 +36,16 @@ def describe_needed_etcd(version: Sequence[int]) -> Text:
 
 
 @dataclass(frozen=True, slots=True)
-class Seen(Output):
+class Inspection(Output):
     """The output of the survey and of `MachineScripts.look`.
 
-    `forcing` are the files that have force-new-cluster. `edits` has the files that a
-    kind of step would write, or None if it cannot. With `is_given`, only the user has
-    named the data directory.
+    `force_files` have force-new-cluster. `edits` has the files that a kind of step
+    would write, or None if it cannot. With `is_given`, only the user has named the data
+    directory.
     """
 
     setup: Setup = field(default_factory=lambda: Setup(source=""))
-    forcing: Sequence[str] = ()
+    force_files: Sequence[str] = ()
     edits: Mapping[StepKind, Mapping[str, str] | None] = field(default_factory=dict)
     is_given: bool = False
 
@@ -57,12 +57,14 @@ class Seen(Output):
         else:
             path = next(iter(files.match(MANIFEST, STOPPED_POD)), "")
             setup = read_pod(path, files) if path else Setup(source="")
-        forcing = [path for path, text in files.texts.items() if FORCED.search(text)]
+        force_files = [
+            path for path, text in files.texts.items() if FORCED.search(text)
+        ]
         if setup.settings is not None and not setup.is_forced:
-            forcing = []
-        elif setup.is_forced and not forcing:
-            forcing = ["systemctl show-environment"]
-        return cls(output.lines, setup, forcing)
+            force_files = []
+        elif setup.is_forced and not force_files:
+            force_files = ["systemctl show-environment"]
+        return cls(output.lines, setup, force_files)
 
     def locate(self, name: str, data_dir: str) -> Self:
         """Use `data_dir` if the settings leave it uncertain; raise ConflictError."""
@@ -78,9 +80,9 @@ class Seen(Output):
 
     def require_own_data(self, name: str, data_dir: str) -> None:
         """Raise ConflictError if the running etcd, or the user, names other data."""
-        if other := self["other_db"].removesuffix("/member/snap/db"):
+        if other := self["open_db"].removesuffix("/member/snap/db"):
             raise refusals.other_data(name, self.setup.data_dir, other)
-        if not self["has_data"] and data_dir in self.list_strays():
+        if not self["has_data"] and data_dir in self.list_other_data():
             raise refusals.other_data(name, self.setup.data_dir, data_dir)
         if self.is_given and not (self["has_member"] or self["old"]):
             text = say(
@@ -91,24 +93,22 @@ class Seen(Output):
             raise refusals.obstacle(name, text)
 
     def try_edits(self, files: Files) -> dict[StepKind, Mapping[str, str] | None]:
-        urls = self.get_urls("peers")
-        cluster = ",".join(f"{self.setup.get('name')}={url}" for url in urls)
+        """Try each step's edit in memory, with a cluster of only this member."""
+        cluster = ",".join(f"{self.setup.get('name')}={url}" for url in self.peer_urls)
         changes = {StepKind.JOIN: list_join_changes(cluster)}
-        changes |= {StepKind.UNFORCE: WITHOUT_FORCE} if self.forcing else {}
+        changes |= {StepKind.REMOVE_FORCE: WITHOUT_FORCE} if self.force_files else {}
         return {kind: edit(self.setup, files, one) for kind, one in changes.items()}
 
-    def get_urls(self, name: str) -> tuple[str, ...]:
-        flag = PEERS if name == "peers" else "advertise-client-urls"
-        return tuple(filter(None, self.setup.get(flag).split(",")))
-
-    def list_strays(self) -> dict[str, str]:
+    def list_other_data(self) -> dict[str, str]:
         """Return other data directories on the machine, and their clusters' IDs."""
-        pairs = (one.partition(" ") for one in self.get_all("stray"))
+        pairs = (one.partition(" ") for one in self.get_all("other_data"))
         return {path: cluster_id for cluster_id, _, path in pairs}
 
-    def guard_strays(self, cluster_ids: set[str]) -> dict[StepKind, Text]:
+    def rule_out_misplaced_data(self, cluster_ids: set[str]) -> dict[StepKind, Text]:
         """Rule out rebuilding a machine whose data is only in another place."""
-        paths = [path for path, key in self.list_strays().items() if key in cluster_ids]
+        paths = [
+            path for path, key in self.list_other_data().items() if key in cluster_ids
+        ]
         text = say(
             "etcd would start in {path}, but {other} has data of this cluster. Correct "
             "the settings, or rename its folder member if that data is obsolete.",
@@ -124,6 +124,14 @@ class Seen(Output):
             path for said, _, path in pairs if version in ((), parse_minor(said))
         )
         return next(fitting, "")
+
+    @property
+    def peer_urls(self) -> tuple[str, ...]:
+        return tuple(filter(None, self.setup.get(PEERS).split(",")))
+
+    @property
+    def client_urls(self) -> tuple[str, ...]:
+        return tuple(filter(None, self.setup.get("advertise-client-urls").split(",")))
 
     @property
     def old(self) -> tuple[str, ...]:
@@ -160,7 +168,7 @@ class Seen(Output):
     def is_forced(self) -> bool:
         """Whether the next start would remove the other members."""
         is_stale = self["NeedDaemonReload"] == "yes" and FORCED.search(self["Loaded"])
-        return bool(self.forcing or is_stale)
+        return bool(self.force_files or is_stale)
 
     @property
     def obstacles(self) -> dict[StepKind, Text]:
@@ -208,7 +216,7 @@ class Seen(Output):
             yield REPLACING, text
         if setup.settings is None:
             yield REPLACING, self.describe_uneditable()
-        if not self.get_urls("peers"):
+        if not self.peer_urls:
             text = say(
                 "Set {name} to fixed URLs in its settings, which begin in {path}.",
                 name=PEERS,
@@ -239,15 +247,17 @@ class Seen(Output):
                 text = say(
                     "With force-new-cluster, its next start would remove the other "
                     "members. Remove that setting from {paths}.",
-                    paths=", ".join(self.forcing),
+                    paths=", ".join(self.force_files),
                 )
                 yield [kind], text
 
 
-def choose(name: str, label: str, found: Sequence[Seen]) -> Seen | None:
+def choose_setup(
+    name: str, label: str, found: Sequence[Inspection]
+) -> Inspection | None:
     """Return the setup that runs the member; raise ConflictError if two might."""
 
-    def rank(one: Seen) -> tuple[bool, ...]:
+    def rank(one: Inspection) -> tuple[bool, ...]:
         setup, unit = one.setup, one.setup.unit
         return (
             bool(label) and setup.get("name") == label,
