@@ -72,7 +72,7 @@ class Redactor:
         return Text(text.template, params)
 
     def _hide_value(self, name: str, value: Value) -> Value:
-        if name in {"path", "examples"}:
+        if name in {"path", "paths", "examples"}:
             return HIDDEN
         if not isinstance(value, Text):
             hide = self.hide_names if name in _MEMBER_NAMES else self.hide

@@ -17,7 +17,9 @@ from clusters.core.text import Text, say
 
 REPLACING = (StepKind.JOIN, StepKind.RESTORE)
 _STARTING = (StepKind.START, *REPLACING)
+# An IPv4 address other than loopback and 0.0.0.0
 _LISTEN_ADDRESS = re.compile(r"://(?!127\.|0\.)(\d+\.\d+\.\d+\.\d+):")
+_NAMED_ETCD = re.compile(r"^metadata:\n(?: .*\n)*?  name: etcd$", re.MULTILINE)
 # A process that is younger, and has been restarted, counts as one of a restart loop.
 _LOOP_SECONDS = 15
 
@@ -55,8 +57,7 @@ class Inspection(Output):
         if output["Id"]:
             setup = read_service(output.read_properties(), files)
         else:
-            path = next(iter(files.match(MANIFEST, STOPPED_POD)), "")
-            setup = read_pod(path, files) if path else Setup(source="")
+            setup = _read_static_pod(files)
         force_files = [
             path for path, text in files.texts.items() if FORCED.search(text)
         ]
@@ -110,10 +111,10 @@ class Inspection(Output):
             path for path, key in self.list_other_data().items() if key in cluster_ids
         ]
         text = say(
-            "etcd would start in {path}, but {other} has data of this cluster. Correct "
+            "etcd would start in {path}, but {paths} has data of this cluster. Correct "
             "the settings, or rename its folder member if that data is obsolete.",
             path=self.setup.data_dir,
-            other=", ".join(paths),
+            paths=", ".join(paths),
         )
         return dict.fromkeys(REPLACING, text) if paths and not self["has_data"] else {}
 
@@ -172,6 +173,7 @@ class Inspection(Output):
 
     @property
     def obstacles(self) -> dict[StepKind, Text]:
+        """The first reason that rules out each kind of step."""
         found = reversed(list(self._list_obstacles()))
         return {kind: why for kinds, why in found for kind in kinds}
 
@@ -223,7 +225,14 @@ class Inspection(Output):
                 path=setup.config or setup.source,
             )
             yield REPLACING, text
-        hooks = ("ExecStartPre", "StateDirectory", "DynamicUser")  # they may see to it
+        if not setup.get("name"):
+            text = say(
+                "Give it a fixed name in its settings, which begin in {path}.",
+                path=setup.config or setup.source,
+            )
+            yield [StepKind.JOIN], text
+        # Each of these may create the user, or give it the data directory.
+        hooks = ("ExecStartPre", "StateDirectory", "DynamicUser")
         if self["denied"] and not (setup.unit and any(map(setup.unit.get, hooks))):
             text = say(
                 "The user {name} is missing, or cannot write to {path}. Correct that.",
@@ -252,12 +261,25 @@ class Inspection(Output):
                 yield [kind], text
 
 
+def _read_static_pod(files: Files) -> Setup:
+    """The kubelet runs every file in its folder, also a backup of the manifest."""
+    found = files.match(MANIFEST, STOPPED_POD, MANIFEST.replace("etcd.yaml", "*etcd*"))
+    paths = [path for path in found if path in {MANIFEST, STOPPED_POD}]
+    setup = read_pod(paths[0], files) if paths else Setup(source="")
+    for path, content in found.items():
+        if path not in paths and _NAMED_ETCD.search(content):
+            text = say("The kubelet also runs {path}. Move it elsewhere.", path=path)
+            return replace(setup, fault=text)
+    return setup
+
+
 def choose_setup(
     name: str, label: str, found: Sequence[Inspection]
 ) -> Inspection | None:
     """Return the setup that runs the member; raise ConflictError if two might."""
 
     def rank(one: Inspection) -> tuple[bool, ...]:
+        """An earlier item outweighs all later ones."""
         setup, unit = one.setup, one.setup.unit
         return (
             bool(label) and setup.get("name") == label,

@@ -53,8 +53,10 @@ _REQUIRE_MOUNTED = """for mount in $(findmnt --fstab -lno TARGET 2>/dev/null); d
   case "$data/" in "$mount"/*) mountpoint -q "$mount" ||
     fail "$mount is in /etc/fstab, but is not mounted. Mount it first." ;; esac
 done"""
+# Sets $old to an unused name.
 _NAME_OLD = (f'old="$data/{_RESERVED}"', '[ ! -e "$old" ] || old="$old.$$"')
 _SET_ASIDE = (*_NAME_OLD, '[ ! -e "$data/member" ] || mv -T "$data/member" "$old"')
+# $home is the data directory, also where $data is a restore that was interrupted.
 _LOOK = r"""flag() { key=$1; shift; if "$@"; then show "$key" yes; fi; }
 show addresses "$(hostname -I 2>/dev/null || ip -o address | tr / ' ')"
 read_ids "$wal"; show cluster_id "$wal_id"; show member_id "$own_id"
@@ -71,8 +73,13 @@ show origin "$(cd "$data/member" 2>/dev/null && ls -d restored-*.db 2>/dev/null)
 for old in "$home"/before-* "$data"/member/restored-*.db; do
   [ ! -e "$old" ] || show old "$old"
 done
+# The settings may have been edited since the unit was loaded, or since etcd last ran.
+earlier=$(has_data || [ -z "$unit" ] || {
+  systemctl show -p ExecStart,Environment -- "$unit"
+  journalctl -o cat -n 2000 -u "$unit"
+} 2>/dev/null | grep -aioE 'data.dir(":"| = |[= ])/[^ "]+' | sed 's|[^/]*||' | sort -u)
 for other in "$given" "$home"/* "${home%/*}" "${home%/*}"/*etcd* /var/lib/etcd \
-  /var/lib/etcd/*; do
+  /var/lib/etcd/* $earlier; do
   [ -f "$other/member/snap/db" ] && [ ! "$other" -ef "$data" ] || continue
   flock -n "$other/member/snap/db" true || continue
   read_ids "$other/member/wal"; show other_data "$wal_id $other"
@@ -95,6 +102,7 @@ _IS_ENABLED = f'is_enabled() {{ [ -n "$(ls -d {_LINKS} 2>/dev/null)" ]; }}'
 _ENABLE = """is_enabled || systemctl enable --quiet -- "$unit" 2>/dev/null || true
 wants=/etc/systemd/system/multi-user.target.wants  # for a unit without [Install]
 is_enabled || { install -d "$wants"; ln -s "$source" "$wants/$unit"; }"""
+# Prints any other database that the processes of the unit have open.
 _SHOW_OPEN = r"""group=$(systemctl show -p ControlGroup -- "$unit" | cut -d= -f2)
 for pid in $(cat "/sys/fs/cgroup${group:-/none}/cgroup.procs" \
   "/sys/fs/cgroup/systemd${group:-/none}/cgroup.procs" 2>/dev/null); do

@@ -18,6 +18,7 @@ _DISCOVERY = ("", "-srv", "-srv-name", "-endpoints", "-token", "-config")
 _NOT_OURS = re.compile(r"/(usr/(?!local/)|lib/|run/)")
 _DROP_IN = "/etc/systemd/system/{unit}.d/zz-etcdpanel-repair.conf"
 _SPACE = r"(?:[ \t]|\\\n)"
+# In escaped, double or single quotes, or bare, where a list may continue after a comma
 _VALUE = r"""\\"[^"]*\\"|"[^"]*"|'[^']*'|(?:,\\\n|\$\([^)]*\)|[^\s"'\\;])+"""
 
 
@@ -40,8 +41,7 @@ def edit(setup: Setup, files: Files, changes: Changes) -> dict[str, str] | None:
     edited = replace(files, asked={*files.asked}, texts=files.texts | texts)
     if setup.unit:
         result = setups.read_service(setup.unit.facts, edited)
-        before = " ".join(setup.unit.list_values("ExecStartPre"))
-        if any(path in before for path in texts):  # it may write the file again
+        if any(map(setup.unit.may_generate, texts)):
             return None
     else:
         result = setups.read_pod(setup.source, edited)
@@ -52,12 +52,13 @@ def edit(setup: Setup, files: Files, changes: Changes) -> dict[str, str] | None:
 
 def _edit_config(text: str, changes: Changes) -> str:
     added = {name: value for name, value in changes.items() if value}
-    if re.search(r"\A(\s|#.*\n|---)*\{", text):
+    if re.search(r"\A(\s|#.*\n|---)*\{", text):  # JSON, or YAML in braces
         old = (setups.parse_document(text) or {}).items()
         kept = {name: value for name, value in old if name not in changes}
         return json.dumps(kept | added, indent=2, default=str) + "\n"
     first = re.search(r"""^( *)["']?[\w-]+["']? *:""", text, re.MULTILINE)
     indent = first[1] if first else ""
+    # A top-level key, and the lines that are indented below it
     entry = rf"""^{indent}["']?({"|".join(changes)})["']? *:.*\n(?:{indent} +\S.*\n)*"""
     text = re.sub(entry, "", text.removesuffix("\n") + "\n", flags=re.MULTILINE)
     lines = (f"{indent}{name}: {json.dumps(value)}\n" for name, value in added.items())
@@ -112,16 +113,18 @@ def _edit_service(setup: Setup, unit: Unit, changes: Changes) -> dict[str, str]:
 
 
 def _edit_words(text: str, changes: Changes, beside: str) -> str:
-    """Change the flags or variables in a command, whose words may be quoted."""
+    """Remove the flags or variables from a command, and add them before `beside`."""
+    comment = r"(^[ \t]*[#;].*)"  # it matches first, and is put back
     names = "|".join(changes).replace("--", "--?")
+    name = rf"(?<![\w${{-])(?:{names})(?![\w-])"  # neither $NAME nor a longer name
     value = rf"(?:=(?:{_VALUE})?|{_SPACE}+(?!-)(?:{_VALUE}))?"
-    word = rf"(?<![\w${{-])(?:{names})(?![\w-])"
-    quoted = rf"""(?<=[\s=])(?:"{word}=[^"\s]*"|'{word}=[^'\s]*')"""
-    removed = rf"(^[ \t]*[#;].*)|{_SPACE}*(?:{quoted}|{word}{value})"
+    quoted = rf"""(?<=[\s=])(?:"{name}=[^"\s]*"|'{name}=[^'\s]*')"""
+    removed = rf"{comment}|{_SPACE}*(?:{quoted}|{name}{value})"
     text = re.sub(removed, r"\1", text, flags=re.MULTILINE)
-    added = "".join(f"{name}={new} " for name, new in changes.items() if new)
+    added = "".join(f"{key}={new} " for key, new in changes.items() if new)
+    # The start of a word, which is its opening quote if it has one
     start = r"""(?:(?<=\s)|(?<=Environment=))["']|(?<![\w${-])"""
-    anchor = rf"(^[ \t]*[#;].*)|(?:{start}){beside.replace('--', '--?')}\b"
+    anchor = rf"{comment}|(?:{start}){beside.replace('--', '--?')}\b"
     return re.sub(anchor, lambda m: m[1] or added + m[0], text, flags=re.MULTILINE)
 
 

@@ -13,14 +13,20 @@ from clusters.core.repair.wrappers import ETCD, CommandTrace
 from clusters.core.text import NOTHING, Text, say
 
 PEERS, FORCE = "initial-advertise-peer-urls", "force-new-cluster"
+# A line that is no comment, and has that setting in any spelling, unless it is false
 FORCED = re.compile(
     r"^(?!\s*[#;]).*force.new.cluster(?![\"']?[=:] *[\"']?(f|0|no|off|$))",
     re.IGNORECASE | re.MULTILINE,
 )
 _FALSE = {"", "0", "f", "false", "n", "no", "off", "null", "~"}
 _FLAG = re.compile(r"--?([a-z][a-z0-9-]*)(?:=(.*))?", re.DOTALL)
+# After any other flag, a word of unknown content could be more flags.
+_NEEDS_VALUE = re.compile(r"name|initial-cluster|.*-(dir|file|state|token|urls)")
 # With these, a path of the service is not that of the machine.
-_OTHER_PATHS = ("RootDirectory", "RootImage", "BindPaths", "TemporaryFileSystem")
+_OTHER_PATHS = (
+    *("RootDirectory", "RootImage", "TemporaryFileSystem"),
+    *("BindPaths", "BindReadOnlyPaths"),
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -46,10 +52,9 @@ class Setup:
 
     def get(self, name: str) -> str:
         """Return a setting, unless it is uncertain."""
-        value = ({"name": "default", **self.settings} if self.settings else {}).get(
-            name
-        )
-        return value if value and UNKNOWN not in value else ""
+        known = {"name": "default", **self.settings} if self.settings else {}
+        value = known.get(name, "")
+        return "" if UNKNOWN in value else value
 
     @property
     def is_forced(self) -> bool:
@@ -64,7 +69,12 @@ def parse_document(text: str | None) -> dict[str, Any] | None:
     """Return the mapping in JSON or YAML, if the text is one."""
     import yaml
 
-    for parse in (json.loads, yaml.safe_load):
+    def load_yaml(text: str) -> Any:
+        """Go's parser is a port of libyaml, which unlike PyYAML's own accepts tabs."""
+        loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+        return next(yaml.load_all(text, loader), None)
+
+    for parse in (json.loads, load_yaml):
         with suppress(ValueError, RecursionError, yaml.YAMLError):
             return found if isinstance(found := parse(text or ""), dict) else None
     return None
@@ -85,23 +95,25 @@ def read_service(facts: Mapping[str, str], files: Files) -> Setup:
         is_private = unit.get("PrivateTmp") and re.match("(/var)?/tmp/", path)
         return "" if is_private or any(map(unit.get, _OTHER_PATHS)) else path
 
-    needed = unit.read_variable_files()
-    if trace.program:
-        needed[trace.program] = files.get(trace.program)
-        setup = _configure(setup, trace.arguments, trace.variables, files, locate)
-    elif _is_container_of(unit, trace, variables.get("ETCD_DATA_DIR", UNKNOWN)):
-        setup = _configure(setup, (), variables, files, locate)
-    for path in (path for path, text in needed.items() if text is None):
-        is_known = path == trace.program
-        setup = setup if is_known else Setup(source=unit.path, unit=unit)
-        setup = replace(setup, fault=_describe_missing(path))
-    if unit.path.startswith("/run/systemd/transient/"):
-        text = say("Its unit would vanish with a stop. Put it in /etc/systemd/system.")
-        setup = replace(setup, fault=text)
+    missing = [p for p, text in unit.read_variable_files().items() if text is None]
+    preparation = " ".join(unit.list_values("ExecStartPre"))
+    if not (missing or "set-environment" in preparation):
+        if trace.program:
+            setup = _configure(setup, trace.arguments, trace.variables, files, locate)
+        elif _is_container_of(unit, trace, variables.get("ETCD_DATA_DIR", UNKNOWN)):
+            setup = _configure(setup, (), variables, files, locate)
+    if trace.program and files.get(trace.program) is None:
+        missing.append(trace.program)
+    return replace(setup, fault=_find_unit_fault(unit, missing) or setup.fault)
+
+
+def _find_unit_fault(unit: Unit, missing: Sequence[str]) -> Text:
     if unit.is_masked:
-        text = say("Its unit is masked. Run: systemctl unmask {unit}", unit=unit.name)
-        setup = replace(setup, fault=text)
-    return setup
+        return say("Its unit is masked. Run: systemctl unmask {unit}", unit=unit.name)
+    if unit.path.startswith("/run/systemd/transient/"):
+        return say("Its unit would vanish with a stop. Put it in /etc/systemd/system.")
+    lacking = (path for path in missing if not unit.may_generate(path))
+    return next(map(_describe_missing, lacking), NOTHING)
 
 
 def _is_container_of(unit: Unit, trace: CommandTrace, data_dir: str) -> bool:
@@ -122,16 +134,15 @@ def _is_container_of(unit: Unit, trace: CommandTrace, data_dir: str) -> bool:
 
 def read_pod(path: str, files: Files) -> Setup:
     setup = Setup(source=path)
-    with suppress(LookupError, TypeError, ValueError):  # it is not a Pod like kubeadm's
+    with suppress(AttributeError, LookupError, TypeError, ValueError):  # no Pod of etcd
         spec = (parse_document(files.get(path)) or {})["spec"]
         container = find_container(spec)
         hosts = {v["name"]: v["hostPath"] for v in spec["volumes"] if "hostPath" in v}
 
         def locate(inside: str) -> str:
             inside = posixpath.join(container.get("workingDir", UNKNOWN), inside)
-            for mount in sorted(
-                container["volumeMounts"], key=lambda m: m["mountPath"]
-            )[::-1]:
+            mounts = sorted(container["volumeMounts"], key=lambda m: m["mountPath"])
+            for mount in reversed(mounts):  # the innermost first
                 rest = posixpath.relpath(f"/{inside}", mount["mountPath"])
                 if not rest.startswith(".."):
                     host = hosts.get(mount["name"], {"path": UNKNOWN})["path"]
@@ -178,8 +189,13 @@ def _configure(
     if given := settings.get("config-file"):
         setup = replace(setup, config=find(given))
         if (document := parse_document(files.get(setup.config))) is None:
-            return replace(setup, fault=_describe_missing(given))
-        settings = {str(k).lower(): str(v) for k, v in document.items() if v}
+            may_exist = not setup.config or (
+                setup.unit and setup.unit.may_generate(given)
+            )
+            fault = NOTHING if may_exist else _describe_missing(given)
+            return replace(setup, fault=fault)
+        pairs = ((k, v) for k, v in document.items() if v not in (None, ""))
+        settings = {str(name).lower(): str(value) for name, value in pairs}
     elif both := [name for name in flags if as_variable(name) in variables]:
         text = say(
             "etcd does not start with both {flag} and {variable}. Remove one.",
@@ -203,15 +219,12 @@ def _parse_flags(arguments: Sequence[str]) -> dict[str, str] | None:
         if flag := _FLAG.fullmatch(word):
             flags[flag[1]] = "true" if flag[2] is None else flag[2]
             open_name = flag[1] if flag[2] is None else ""
-        elif open_name:
+        elif open_name and (UNKNOWN not in word or _NEEDS_VALUE.fullmatch(open_name)):
             flags[open_name], open_name = word, ""
         else:
             return None
-    return flags
+    return None if "version" in flags else flags  # a script checks its etcd first
 
 
 def _describe_missing(path: str) -> Text:
-    return say(
-        "etcd needs {path}, which is missing or invalid.",
-        path=path.replace(UNKNOWN, "…"),
-    )
+    return say("etcd needs {path}, which is missing or invalid.", path=path)

@@ -9,20 +9,28 @@ from typing import NamedTuple
 UNKNOWN = "\0"
 # Stands for the content of a program, or of a very large file.
 BINARY = "\x7fELF"
+# NAME=VALUE in an environment file. Quotes count only at the start of the value.
 ASSIGNMENT = re.compile(
     r"""^[ \t]*(?:export[ ]+)?(?P<name>\w+)[ \t]*=
     (?P<quoted>(?:[ \t]*(?:'[^']*'|"(?:\\[\s\S]|[^"\\])*"))*)
     (?P<rest>(?:\\[\s\S]|[^\\\n])*)\n?""",
     re.MULTILINE | re.VERBOSE,
 )
+# A backslash at the end of a line, and the comments after it
+_CONTINUATION = r"\\\r?\n(?:[ \t]*[#;].*\n)*"
 _LINE = re.compile(
-    r"^[ \t]*(?:\[(.+)\]|(\w+)[ \t]*=((?:.*\\\r?\n(?:[ \t]*[#;].*\n)*)*.*))",
+    r"^[ \t]*(?:\[(?P<section>.+)\]"
+    rf"|(?P<key>\w+)[ \t]*=(?P<value>(?:.*{_CONTINUATION})*.*))",
     re.MULTILINE,
 )
-_CONTINUATION = re.compile(r"\\\r?\n(?:[ \t]*[#;].*\n)*")
 _QUOTED = r""""((?:\\.|[^"\\])*)"|'([^']*)'"""
 _ESCAPES = {"s": " ", "t": "\t", "n": "\n", **{one: one for one in "\\\"' "}}
 _SPECIFIERS = {"%": "%", "S": "/var/lib", "E": "/etc", "t": "/run", "L": "/var/log"}
+# Variables that systemd may set by itself
+_PROVIDED = (
+    *("HOME", "LOGNAME", "USER", "INVOCATION_ID", "CREDENTIALS_DIRECTORY"),
+    *(f"{kind}_DIRECTORY" for kind in ("CACHE", "CONFIGURATION", "LOGS", "RUNTIME")),
+)
 
 
 @dataclass
@@ -69,15 +77,15 @@ class Unit:
         for path, text in self._find_files().items():
             section = ""
             for line in _LINE.finditer(text):
-                section = line[1] or section
-                if section == "Service" and line[2]:
-                    earlier = self.directives.get(line[2], [])
-                    found = [*earlier, Directive(path, line)]
-                    self.directives[line[2]] = found if line[3].strip() else []
+                section = line["section"] or section
+                if section == "Service" and (key := line["key"]):
+                    found = [*self.directives.get(key, []), Directive(path, line)]
+                    self.directives[key] = found if line["value"].strip() else []
 
     def list_values(self, key: str) -> list[str]:
-        lines = (one.line[3] for one in self.directives.get(key, ()))
-        return [self._specify(_CONTINUATION.sub(" ", one).strip()) for one in lines]
+        lines = (one.line["value"] for one in self.directives.get(key, ()))
+        joined = (re.sub(_CONTINUATION, " ", one).strip() for one in lines)
+        return list(map(self._expand_specifiers, joined))
 
     def get(self, key: str) -> str:
         return ["", *self.list_values(key)][-1]
@@ -85,21 +93,30 @@ class Unit:
     def list_words(self, key: str) -> list[str]:
         return split_words(" ".join(self.list_values(key)))
 
+    def may_generate(self, path: str) -> bool:
+        """Return whether the next start may write this file anew."""
+        is_named = path in " ".join(self.list_values("ExecStartPre"))
+        return is_named or UNKNOWN in path or path.startswith(("/run/", "/var/run/"))
+
     def read_variable_files(self) -> dict[str, str | None]:
-        """Return them in their order, with None for a required one that is missing."""
+        """Return them in their order, with None for a missing one that matters."""
         found: dict[str, str | None] = {}
         for value in self.list_values("EnvironmentFile"):
-            is_optional = value.startswith("-") and UNKNOWN not in value
-            missing = {} if is_optional else {value: None}
-            found |= self.files.match(value.removeprefix("-")) or missing
+            path = value.removeprefix("-")
+            is_ignored = value.startswith("-") and not self.may_generate(path)
+            found |= self.files.match(path) or ({} if is_ignored else {path: None})
         return found
 
     def read_environment(self) -> dict[str, str]:
-        words = [*self.facts["ManagerEnvironment"].split()]
+        """Return the variables. Of their sources, each overrides those before it."""
+        # systemctl prints a value with special characters as $'…'.
+        manager = re.sub(r"\$'(\\.|[^'])*'", UNKNOWN, self.facts["ManagerEnvironment"])
+        unknown = (*_PROVIDED, *self.list_words("PassEnvironment"))
+        words = [*manager.split(), *(f"{name}={UNKNOWN}" for name in unknown)]
         if folders := self.list_words("StateDirectory"):
             words.append(f"STATE_DIRECTORY=/var/lib/{':/var/lib/'.join(folders)}")
         if user := self.get("User"):
-            words += [f"USER={user}", f"HOME={UNKNOWN}"]
+            words.append(f"USER={user}")
         words += self.list_words("Environment")
         found = dict(word.partition("=")[::2] for word in words)
         for text in self.read_variable_files().values():
@@ -108,13 +125,14 @@ class Unit:
         return {k: v for k, v in found.items() if unset.isdisjoint((k, f"{k}={v}"))}
 
     def read_command(self, variables: Mapping[str, str]) -> list[str]:
+        """The prefix @ makes the next word argv[0], and : turns variables off."""
         program, *words = self.list_words("ExecStart") or [""]
         command = [program.lstrip("@-:+!")]
         prefix = program.removesuffix(command[0])
-        for word in words["@" in prefix :]:
+        for word in words[1:] if "@" in prefix else words:
             if ":" in prefix:
                 command.append(word)
-            elif re.match(r"\$[^{$]", word):
+            elif re.match(r"\$[^{$]", word):  # only $NAME is split into words
                 command += split_words(variables.get(word[1:], ""))
             else:
                 values = {"$": "$"} | {f"{{{k}}}": v for k, v in variables.items()}
@@ -133,7 +151,7 @@ class Unit:
             for name in group
         ]
         drop_ins += self.facts["DropInPaths"].split()  # also of aliases and prefixes
-        self.files.match(*units, *drop_ins)
+        self.files.match(*units, *drop_ins)  # fetch them at once
         found = self.files.match(*units)
         self.is_masked = next(iter(found.values()), None) == ""
         self.path = next((path for path, text in found.items() if text), "")
@@ -143,7 +161,7 @@ class Unit:
         paths = [self.path, *(by_name[name] for name in sorted(by_name))]
         return {path: self.files.texts[path] for path in paths if self.path}
 
-    def _specify(self, text: str) -> str:
+    def _expand_specifiers(self, text: str) -> str:
         stem, host = self.name.removesuffix(".service"), self.facts["Hostname"]
         prefix, _, instance = stem.partition("@")
         own = {"n": self.name, "N": stem, "p": prefix, "i": instance, "H": host}

@@ -4,8 +4,12 @@ import json
 
 import pytest
 
+from clusters.core.repair.facts import StepKind
+from clusters.core.repair.inspection import Inspection
+from clusters.core.repair.remote_scripts import MANIFEST
 from clusters.core.repair.setting_edits import WITHOUT_FORCE, edit, list_join_changes
 from clusters.core.repair.setups import read_pod, read_service
+from clusters.core.repair.survey_scripts import Output
 from clusters.core.repair.unit_files import BINARY, Files
 from tests.clients.etcd_styles import UNIT, UNITS, VENDOR_UNIT, list_styles
 
@@ -101,6 +105,24 @@ def test_each_style_is_read_and_edited_twice(style):
         (["EnvironmentFile=/missing", "ExecStart=etcd"], ""),
         (["RootDirectory=/jail", "ExecStart=etcd --data-dir=/a"], ""),
         (["WorkingDirectory=~", "ExecStart=etcd"], ""),
+        (["ExecStart=sh -c 'export $(cat /env | xargs); etcd'"], ""),
+        (["ExecStart=sh -c 'etcd --version; exec etcd --data-dir=/a'"], ""),
+        (["ExecStart=sh -c 'etcd --client-cert-auth $(cat /flags)'"], ""),
+        (["ExecStart=sh -c 'etcd --name $(hostname -f) --data-dir /a'"], "/a"),
+        (["ExecStart=sh -c 'cd /a; etcd --data-dir=$PWD/b'"], ""),
+        (["ExecStart=sh -c 'cd -P /a; etcd'"], ""),
+        (["ExecStart=sh -c 'etcd --data-dir=/$0' a"], ""),
+        (["ExecStart=sh -c 'etcd --name=$HOSTNAME'"], ""),
+        (["ExecStart=bash -c 'etcd --name=$HOSTNAME'"], "/m1.etcd"),
+        (["ExecStart=sh -c 'echo starting >&2; etcd $UNSET'"], "/default.etcd"),
+        (["Environment=BASH_ENV=/env", "ExecStart=bash -c etcd"], ""),
+        (["CacheDirectory=a", "ExecStart=etcd --data-dir=${CACHE_DIRECTORY}/b"], ""),
+        (["ExecStart=etcd --data-dir=${HOME}/a"], ""),
+        (["PassEnvironment=ETCD_DATA_DIR", "ExecStart=etcd"], ""),
+        (["ExecStartPre=systemctl set-environment ETCD_NAME=a", "ExecStart=etcd"], ""),
+        (["EnvironmentFile=-/run/etcd.env", "ExecStart=etcd"], ""),
+        (["EnvironmentFile=-/e", "ExecStartPre=write /e", "ExecStart=etcd"], ""),
+        (["EnvironmentFile=-/e", "ExecStart=etcd"], "/default.etcd"),
     ],
 )
 def test_the_data_directory_is_certain_or_empty(lines, data_dir):
@@ -120,6 +142,56 @@ def test_the_data_directory_is_certain_or_empty(lines, data_dir):
 def test_an_environment_file_is_not_a_shell_script(text, data_dir):
     lines = ("EnvironmentFile=/env", "Environment=ETCD_DATA_DIR=/no", "ExecStart=etcd")
     assert read_lines(*lines, env=text).data_dir == data_dir
+
+
+@pytest.mark.parametrize(
+    ("script", "other", "data_dir"),
+    [
+        ("D=/a; exec /other", "#!/bin/sh\netcd --data-dir=${D:-/b}", "/b"),
+        ("set -a; exec /other", "#!/bin/sh\nETCD_NAME=a; etcd", "/default.etcd"),
+        ("exec /other /a", "#!/bin/sh\nexec sh -c 'etcd --data-dir=${1:-/b}'", "/b"),
+        (". /other; etcd", "sh -c 'mkdir /a'; export ETCD_DATA_DIR=/a", ""),
+        (". /other; etcd", "exec etcd --data-dir=/a", "/a"),
+        ("echo data-dir: /b >/other; etcd --config-file /other", "data-dir: /a", ""),
+    ],
+)
+def test_a_script_is_followed_by_the_rules_of_the_shell(script, other, data_dir):
+    setup = read_lines("ExecStart=/run", run=f"#!/bin/sh\n{script}", other=other)
+    assert setup.data_dir == data_dir
+
+
+@pytest.mark.parametrize(
+    ("text", "data_dir"),
+    [
+        ("data-dir:\t/a\t# tabs\n", "/a"),
+        ("data-dir: /a\n---\n", "/a"),
+        ("name: 0\n", "/0.etcd"),
+    ],
+)
+def test_a_configuration_file_is_read_as_etcd_reads_it(text, data_dir):
+    assert read_lines("ExecStart=etcd --config-file=/c", c=text).data_dir == data_dir
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        ["ExecStart=etcd --config-file=/run/etcd.yml"],
+        ["ExecStart=etcd --config-file=%d/etcd.yml"],
+        ["ExecStartPre=write /c", "ExecStart=etcd --config-file=/c"],
+        ["RootDirectory=/jail", "ExecStart=etcd --config-file=/c"],
+    ],
+)
+def test_a_file_that_etcd_may_still_get_does_not_rule_out_a_start(lines):
+    setup = read_lines(*lines)
+    assert (setup.settings, str(setup.fault)) == (None, "")
+
+
+def test_a_member_whose_name_is_uncertain_is_not_added():
+    flags = "--data-dir=/a --initial-advertise-peer-urls=http://a:1"
+    setup = read_lines(f"ExecStart=sh -c 'etcd --name=$(hostname -f) {flags}'")
+    obstacles = Inspection("tools=/bin", setup).obstacles
+    assert [*obstacles] == [StepKind.JOIN]
+    assert "fixed name" in str(obstacles[StepKind.JOIN])
 
 
 def test_what_stops_etcd_from_starting_is_a_fault():
@@ -147,13 +219,15 @@ def test_kubesprays_container_takes_the_variables_of_its_unit():
     [
         ["ExecStartPre=/bin/generate /env", "ExecStart=etcd"],
         ["ExecStart=etcd --name=${ETCD_INITIAL_CLUSTER}"],
+        ["ExecStart=etcd --config-file=/run/etcd.yml"],
         ["UnsetEnvironment=ETCD_INITIAL_CLUSTER_STATE", "ExecStart=etcd"],
     ],
 )
 def test_an_edit_that_would_not_have_exactly_its_effect_is_refused(lines):
     env = "ETCD_INITIAL_CLUSTER=a\nETCD_INITIAL_ADVERTISE_PEER_URLS=b\n"
     unit = "\n".join(["[Service]", "EnvironmentFile=/env", *lines])
-    assert edit(*read({UNIT: unit, "/env": env}), list_join_changes(CLUSTER)) is None
+    texts = {UNIT: unit, "/env": env, "/run/etcd.yml": "name: m1"}
+    assert edit(*read(texts), list_join_changes(CLUSTER)) is None
 
 
 def test_a_pods_paths_are_those_of_its_volumes():
@@ -177,3 +251,8 @@ def test_a_pods_paths_are_those_of_its_volumes():
     assert f"- --initial-cluster={CLUSTER}\n" in text
     assert "force" not in text
     assert read_pod("/bad", files).settings is None
+
+    names = {MANIFEST: "etcd", f"{MANIFEST}-b": "etcd-b", f"{MANIFEST}.bak": "etcd"}
+    texts = {path: f"metadata:\n  name: {name}\n{text}" for path, name in names.items()}
+    twice = Inspection.read(Output(), Files(lambda _: {}, texts=texts))
+    assert f"also runs {MANIFEST}.bak" in str(twice.obstacles[StepKind.START])

@@ -135,6 +135,16 @@ def test_an_uncertain_data_directory_is_never_guessed(operator):
     m2.machine.run(f"sed -i '$d' {DEFAULTS}")
     operator.repair([m2], f"--data-dir={DATA}")
 
+    kill(m2)
+    m2.machine.run(f"mv {DATA} /srv/store; echo ETCD_DATA_DIR=/srv/store >>{DEFAULTS}")
+    operator.repair([m2])
+    kill(m2)
+    m2.machine.run(f"sed -i '$d' {DEFAULTS}")
+    assert "/srv/store has data of this cluster" in operator.run([m2], code=3)
+    assert "/srv/store" not in operator.run([m2], "--redact", code=3)
+    m2.machine.run(f"mv /srv/store {DATA}")
+    operator.repair([m2])
+
     kill(m3)
     m3.machine.run(
         "cd /usr/local/bin; mv etcd /opt; cat >etcd; chmod +x etcd",

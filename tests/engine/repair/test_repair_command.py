@@ -27,7 +27,7 @@ def list_old_data(member):
 
 @pytest.mark.parametrize(
     ("installer", "line"),
-    [("debian", "3.4"), ("autobase", "3.6"), ("systemd", "3.7")],
+    [("debian", "3.4"), ("autobase", "3.6"), ("systemd", "3.7"), ("kubespray", "3.5")],
 )
 def test_a_crashed_member_then_a_lost_one_and_then_two(operator):
     members = m1, m2, m3 = operator.etcd.members

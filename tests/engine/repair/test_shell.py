@@ -39,6 +39,15 @@ def test_one_login_with_a_banner_serves_all_scripts(name, tmp_path):
     assert (tmp_path / "logins").read_text() == "x\n"
 
 
+@pytest.mark.parametrize("name", ["fish", "zsh", "tcsh"])
+def test_ssh_works_with_any_login_shell(name):
+    """sshd passes the words after the destination to that shell's -c."""
+    (route,) = parse_routes(["m1=host"], [], [])
+    words = route.command[route.command.index("host") + 1 :]
+    with open_shell(dependencies.shell(name), "-c", " ".join(words)) as shell:
+        assert b"".join(shell.stream("cat", [DATA[:999]])) == DATA[:999]
+
+
 def test_it_logs_in_again_after_an_unread_stream_or_a_lost_connection(tmp_path):
     logins = tmp_path / "logins"
     with open_shell("sh", "-c", 'echo $$ >>"$0"; exec sh', logins) as shell:
