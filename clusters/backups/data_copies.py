@@ -122,16 +122,22 @@ class OpenCopy(Closing):
                 self._mark_unreadable(_DAMAGED)
         require_unchanged(self.file, meta)
 
+    def read_chunks(self) -> Iterator[bytes]:
+        """Yield the whole file, without moving its position."""
+        offset = 0
+        while chunk := os.pread(self.file.fileno(), _CHUNK_BYTES, offset):
+            yield chunk
+            offset += len(chunk)
+
     def inspect(self) -> tuple[str, Text]:
         """Return the fingerprint and any damage. This may run in another thread."""
         if self._is_verified:
             return self.data.fingerprint, NOTHING
-        checksum, offset = Checksum(), 0
+        checksum = Checksum()
         with ExitStack() as stack:
             wait = self.meta and stack.enter_context(finding_damage(self.file))
-            while chunk := os.pread(self.file.fileno(), _CHUNK_BYTES, offset):
+            for chunk in self.read_chunks():
                 checksum.update(chunk)
-                offset += len(chunk)
             damage = wait() if wait else _NO_DATABASE
         if self.is_snapshot and not checksum.is_valid:
             damage = say("Its checksum is wrong.")

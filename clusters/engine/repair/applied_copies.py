@@ -5,10 +5,9 @@ import os
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import replace
-from functools import partial
 from pathlib import Path, PurePath
 from shlex import quote as quote_word
 from typing import IO
@@ -23,6 +22,7 @@ from clusters.backups.data_copies import (
 )
 from clusters.backups.database_file import StageProgress
 from clusters.backups.database_search import find_database
+from clusters.backups.panel_archive import read_chunks
 from clusters.backups.private_copy import PrivateCopy
 from clusters.backups.unpacking import Unpacker
 from clusters.core.errors import BackendError, field_error
@@ -33,7 +33,6 @@ from clusters.core.text import quote, say
 from clusters.disk import describe_os_error, make_folder, sync_folder
 from clusters.drivers.releases.binaries import find_binaries
 
-_CHUNK_BYTES = 1 << 20
 _WAL_BYTES = 128 << 20
 
 
@@ -137,7 +136,7 @@ def _apply(path: Path, raw: OpenCopy, etcd: Path, progress: StageProgress) -> Op
             raw.data, raw.commit = replace(raw.data, damage=why), ""
             return raw
         with (member / "snap/db").open("rb") as file:
-            applied = receive_database(_read(file), stage, progress)
+            applied = receive_database(read_chunks(file), stage, progress)
     return applied.succeed(raw)
 
 
@@ -158,7 +157,7 @@ def _copy_member(path: Path, raw: OpenCopy, member: Path) -> None:
     for name in ("snap", "wal"):
         (member / name).mkdir(parents=True)
     with (member / "snap/db").open("wb") as database:
-        database.writelines(_read(raw.file))
+        database.writelines(raw.read_chunks())
     found = find_database(path)
     if raw.is_unpacked:
         with found.open("rb") as archive:
@@ -186,7 +185,7 @@ def _save(copy: OpenCopy, target: Path, progress: StageProgress) -> None:
         make_folder(target.parent)
         with tempfile.NamedTemporaryFile(dir=target.parent, prefix=".") as file:
             digest = hashlib.sha256()
-            for chunk in _read(copy.file):
+            for chunk in copy.read_chunks():
                 digest.update(chunk)
                 file.write(chunk)
             file.write(b"" if copy.is_snapshot else digest.digest())
@@ -206,8 +205,3 @@ def _is_same(old: OpenCopy, new: OpenCopy, progress: StageProgress) -> bool:
         return False
     with old.reading() as one, new.reading() as other:
         return bool(one and other and read_auth_state(one) == read_auth_state(other))
-
-
-def _read(file: IO[bytes]) -> Iterator[bytes]:
-    file.seek(0)
-    return iter(partial(file.read, _CHUNK_BYTES), b"")

@@ -1,12 +1,9 @@
 """Run a confirmed plan. The facts are gathered again before each step."""
 
 import hashlib
-import os
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import partial
-from itertools import count, takewhile
 from typing import TypeVar
 
 from clusters.core.alerts.conditions import join_sentences
@@ -33,7 +30,6 @@ _PAUSE_SECONDS = 0.2
 _SETTLE_SECONDS = 8
 # A member gets this long to serve, and longer if it must receive or load much data.
 _START_SECONDS, _BYTES_PER_SECOND = 60, 2 << 20
-_CHUNK_BYTES = 1 << 20
 _RUN_AGAIN = say("Correct that, and run this again: it continues from here.")
 
 
@@ -159,15 +155,9 @@ class Runner:
 
     def _restore(self, step: Step) -> None:
         machine, plan = self._observer.machines[step.name], self._progress.plan
-        read = partial(os.pread, self._observer.get_copy(plan.kept.name).file.fileno())
-
-        def chunks() -> Iterator[bytes]:
-            return takewhile(
-                bool, (read(_CHUNK_BYTES, n) for n in count(0, _CHUNK_BYTES))
-            )
-
+        copy = self._observer.get_copy(plan.kept.name)
         digest = hashlib.sha256()
-        for chunk in chunks():
+        for chunk in copy.read_chunks():
             digest.update(chunk)
         highest = max(m.data.revision if m.data else 0 for m in self._facts.machines)
         script = machine.scripts.restore(
@@ -176,7 +166,7 @@ class Runner:
             digest.hexdigest(),
             rounded_bump(plan.kept.data.revision, highest),
         )
-        machine.run(script, chunks())
+        machine.run(script, copy.read_chunks())
         machine.look()
         self.cluster_id = machine.seen["cluster_id"]
         try:
