@@ -216,6 +216,13 @@ class Inspection(Output):
                 target=f"{setup.data_dir}/member/wal",
             )
             yield REPLACING, text
+        if self["mounted"]:  # it cannot be renamed, or would hide new data after a boot
+            text = say(
+                "Data cannot be replaced while {path} is a mount point. Stop etcd, put "
+                "those files into a plain folder there, and remove the mount for good.",
+                path=self["mounted"],
+            )
+            yield REPLACING, text
         if setup.settings is None:
             yield REPLACING, self.describe_uneditable()
         if not self.peer_urls:

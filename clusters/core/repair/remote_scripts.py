@@ -62,6 +62,9 @@ show addresses "$(hostname -I 2>/dev/null || ip -o address | tr / ' ')"
 read_ids "$wal"; show cluster_id "$wal_id"; show member_id "$own_id"
 show stamp "$(stamp)"; flag is_locked runs; flag has_data has_data
 flag has_member [ -d "$data/member" ]
+for part in "$home/member" "$home/member/snap" "$home/member/wal"; do
+  [ -L "$part" ] || ! mountpoint -q "$part" 2>/dev/null || show mounted "$part"
+done
 id -- "$user" >/dev/null 2>&1 || show denied "$user"
 [ "$user" = root ] || [ ! -d "$home" ] ||
   [ -z "$(find "$home/" -maxdepth 0 ! -user "$user" ! -perm /022)" ] ||

@@ -104,7 +104,8 @@ class Unit:
         for value in self.list_values("EnvironmentFile"):
             path = value.removeprefix("-")
             is_ignored = value.startswith("-") and not self.may_generate(path)
-            found |= self.files.match(path) or ({} if is_ignored else {path: None})
+            missing = {} if is_ignored else {path: None}
+            found |= self.files.match(path) or missing
         return found
 
     def read_environment(self) -> dict[str, str]:

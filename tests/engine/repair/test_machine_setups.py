@@ -145,6 +145,10 @@ def test_an_uncertain_data_directory_is_never_guessed(operator):
     m2.machine.run(f"mv /srv/store {DATA}")
     operator.repair([m2])
 
+    m2.machine.run(f"mount --bind {DATA}/member/wal {DATA}/member/wal")
+    assert "is a mount point" in operator.run([m2], "--member=m2", code=3)
+    m2.machine.run(f"umount {DATA}/member/wal")
+
     kill(m3)
     m3.machine.run(
         "cd /usr/local/bin; mv etcd /opt; cat >etcd; chmod +x etcd",
