@@ -23,10 +23,7 @@ _FLAG = re.compile(r"--?([a-z][a-z0-9-]*)(?:=(.*))?", re.DOTALL)
 # After any other flag, a word of unknown content could be more flags.
 _NEEDS_VALUE = re.compile(r"name|initial-cluster|.*-(dir|file|state|token|urls)")
 # With these, a path of the service is not that of the machine.
-_OTHER_PATHS = (
-    *("RootDirectory", "RootImage", "TemporaryFileSystem"),
-    *("BindPaths", "BindReadOnlyPaths"),
-)
+_OTHER_PATHS = ("RootDirectory", "RootImage", "BindPaths", "TemporaryFileSystem")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -123,13 +120,10 @@ def _is_container_of(unit: Unit, trace: CommandTrace, data_dir: str) -> bool:
         *unit.files.match(*trace.scripts).values(),
     ]
     text, paths = " ".join(texts), list(unit.read_variable_files())
-    return (
-        re.findall(r"--env-file[= ](\S+)", text) == paths != []
-        and bool(re.search(rf"(-v|--volume)[= ]({re.escape(data_dir)}):\2[:\s]", text))
-        and not re.search(
-            r"ETCD_|-(data-dir|wal-dir|config-file|initial-|force-)", text
-        )
-    )
+    has_files = paths and re.findall(r"--env-file[= ](\S+)", text) == paths
+    has_mount = re.search(rf"(-v|--volume)[= ]({re.escape(data_dir)}):\2[:\s]", text)
+    has_own = re.search(r"ETCD_|-(data-dir|wal-dir|config-file|initial-|force-)", text)
+    return bool(has_files and has_mount and not has_own)
 
 
 def read_pod(path: str, files: Files) -> Setup:
@@ -175,6 +169,7 @@ def _configure(
     """Apply etcd's rules: a configuration file replaces all flags and variables."""
 
     def find(path: str) -> str:
+        """Return the machine's path for one of etcd's, or "" if it is uncertain."""
         found = locate(path) if path else ""
         return posixpath.normpath(found) if found and UNKNOWN not in found else ""
 
@@ -189,11 +184,9 @@ def _configure(
     if given := settings.get("config-file"):
         setup = replace(setup, config=find(given))
         if (document := parse_document(files.get(setup.config))) is None:
-            may_exist = not setup.config or (
-                setup.unit and setup.unit.may_generate(given)
-            )
-            fault = NOTHING if may_exist else _describe_missing(given)
-            return replace(setup, fault=fault)
+            if not setup.config or (setup.unit and setup.unit.may_generate(given)):
+                return setup
+            return replace(setup, fault=_describe_missing(given))
         pairs = ((k, v) for k, v in document.items() if v not in (None, ""))
         settings = {str(name).lower(): str(value) for name, value in pairs}
     elif both := [name for name in flags if as_variable(name) in variables]:
