@@ -351,11 +351,12 @@ def _count_loss(
     )
     origins = {one.origin for one in histories}
     others = [
-        history
-        for one, history in histories.items()
+        one
+        for one in histories
         if one not in origins and not comparison.contains(data, one.data)
     ]
-    return count_loss(histories[kept], others)
+    behind = [histories[one] for one in others if comparison.is_behind(data, one.data)]
+    return count_loss(histories[kept], [histories[one] for one in others], behind)
 
 
 @contextmanager

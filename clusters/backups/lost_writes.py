@@ -19,12 +19,22 @@ class _Lost(NamedTuple):
     is_certain: bool
 
 
-def count_loss(kept: KeyHistory, others: Sequence[KeyHistory]) -> Loss:
-    """Count each key once, however many of the `others` have it."""
+def count_loss(
+    kept: KeyHistory, others: Sequence[KeyHistory], behind: Sequence[KeyHistory] = ()
+) -> Loss:
+    """Count each key once, however many of the `others` have it.
+
+    Of those that are `behind`, a key that has been written again is not counted.
+    """
     counts = dict.fromkeys(Loss._fields, LostKeys())
     first: dict[str, list[_Lost]] = {kind: [] for kind in counts}
     for part in kept.parts if others else ():
-        found = (item for one in others for item in _iter_lost(kept, one, part))
+        found = (
+            (name, lost)
+            for one in others
+            for name, lost in _iter_lost(kept, one, part)
+            if lost.kind == "keys" or one not in behind
+        )
         ranked = sorted(found, key=lambda item: (item[1].is_certain, item[1].kind))
         for lost in dict(ranked).values():
             total, _, is_exact = counts[lost.kind]

@@ -114,7 +114,7 @@ def test_random_histories_lose_what_was_stated_or_less_if_it_said_up_to(monkeypa
 
 
 @pytest.mark.parametrize(
-    ("urls", "changes", "is_covered"),
+    ("urls", "changes", "is_behind"),
     [
         (("http://192.0.2.3:2379",), {}, True),
         ((), {}, False),  # the others have restarted empty, and it never ran with them
@@ -122,8 +122,8 @@ def test_random_histories_lose_what_was_stated_or_less_if_it_said_up_to(monkeypa
         (("http://192.0.2.3:2379",), {"position": (4, 9)}, False),
     ],
 )
-def test_a_missing_key_was_deleted_only_if_the_member_has_run_in_that_history(
-    urls, changes, is_covered
+def test_a_missing_key_is_stated_even_if_the_member_has_run_in_that_history(
+    urls, changes, is_behind
 ):
     member = ExternalMember(id="3", name="m3", client_urls=urls)
     with ExitStack() as stack:
@@ -134,5 +134,7 @@ def test_a_missing_key_was_deleted_only_if_the_member_has_run_in_that_history(
         own = {"cluster_id": "c1", "member_id": "3", "position": (3, 9)}
         old.data = replace(old.data, **own | changes)
         found = compare_copies([new, old], lambda *_: None)
-    assert found.covers(new.data, old.data) == is_covered
-    assert found.losses[new.data.fingerprint].keys.total == (not is_covered)
+    assert found.is_behind(new.data, old.data) == is_behind
+    assert found.may_be_only_copy(new.data, old.data)
+    assert not found.covers(new.data, old.data)
+    assert found.losses[new.data.fingerprint].keys == (1, ("b",), False)

@@ -32,13 +32,19 @@ def start(etcd, *members):
     return some
 
 
+def read_verdict(*members):
+    return compare(*map(find_data, members))[1]["pairs"][0]["message"]
+
+
 def read_choice(kept, other):
     _, report = compare(find_data(kept), find_data(other))
     return next(one for one in report["options"] if one["keep"] == find_data(kept))
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
-def test_a_compaction_hides_a_loss_only_if_the_others_restarted_empty(line, tmp_path):
+def test_a_compaction_hides_no_loss_and_a_member_of_the_cluster_is_known(
+    line, tmp_path
+):
     with running_etcd(tmp_path, 3, line) as etcd:
         m1, m2, m3 = etcd.members
         for key in ("config", "order"):
@@ -52,7 +58,8 @@ def test_a_compaction_hides_a_loss_only_if_the_others_restarted_empty(line, tmp_
         two.etcdctl("compact", "--physical", "5")
         two.wait_healthy()
         stop(m1, m2)
-        assert read_choice(m1, m3)["loss"] == "Loses no key."
+        assert read_choice(m1, m3)["loss"] == "Loses up to 1 key (order)."
+        assert "probably deleted" in read_verdict(m1, m3)
 
         shutil.rmtree(find_data(m1))
         shutil.rmtree(find_data(m2))
@@ -68,6 +75,7 @@ def test_a_compaction_hides_a_loss_only_if_the_others_restarted_empty(line, tmp_
         two.wait_healthy()
         stop(m1, m2)
         assert read_choice(m1, m3)["loss"] == "Loses up to 1 key (order)."
+        assert "probably deleted" not in read_verdict(m1, m3)
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])

@@ -96,7 +96,7 @@ class Difference:
     The counts are of current keys. `unconfirmed` are those of `older` that `newer`
     neither has nor has rewritten since; they are counted only for CANNOT_TELL.
     With `is_own_history`, `older` is of a member that has run in the history of
-    `newer`, so those keys have been deleted.
+    `newer`. Those keys have then been deleted, unless the disks were rolled back.
     """
 
     newer: str
@@ -139,10 +139,10 @@ class Difference:
         if not (self.is_own_history and self.unconfirmed):
             return NOTHING
         return say(
-            "Keys that only {name} still has count as deleted, because it has run in "
-            "this cluster: {count}. A compaction has removed the deletes.",
+            "{name} has run in this cluster, so the keys that only it has were "
+            "probably deleted while it was away. They were not if the others' disks "
+            "have been rolled back, and a compaction has removed the proof.",
             name=older,
-            count=self.unconfirmed,
         )
 
 
@@ -207,7 +207,7 @@ class Comparison:
         return found is not None and found.relation is Relation.EQUAL
 
     def covers(self, kept: DataCopy, other: DataCopy) -> bool:
-        """Return whether `other` can be set aside unasked if `kept` is kept."""
+        """Return whether `other` was read in full, and `kept` lacks nothing of it."""
         return other.is_complete and self.contains(kept, other)
 
     def contains(self, kept: DataCopy, other: DataCopy) -> bool:
@@ -222,7 +222,23 @@ class Comparison:
         if found is None or found.relation is Relation.DIVERGED:
             return False
         is_newer = found.newer == kept or found.relation is Relation.EQUAL
-        return is_newer and (found.is_own_history or not found.unconfirmed)
+        return is_newer and not found.unconfirmed
+
+    def is_behind(self, kept: DataCopy, other: DataCopy) -> bool:
+        """Return whether `other` seems to have missed only compacted writes."""
+        found = self._find_compacted(kept, other)
+        return found is not None and found.is_own_history
+
+    def may_be_only_copy(self, kept: DataCopy, other: DataCopy) -> bool:
+        """Return whether a compaction hides if `kept` has had the keys of `other`."""
+        found = self._find_compacted(kept, other)
+        return bool(found and (found.unconfirmed or not found.is_own_history))
+
+    def _find_compacted(self, kept: DataCopy, other: DataCopy) -> Difference | None:
+        found = self.find(kept.fingerprint, other.fingerprint)
+        if found is None or found.relation is not Relation.CANNOT_TELL:
+            return None
+        return found if found.newer == kept.fingerprint else None
 
     def count_loss(self, kept: DataCopy, others: Iterable[DataCopy]) -> dict[str, int]:
         """Return the numbers of `describe_loss`, for programs."""

@@ -36,6 +36,11 @@ def describe_step(step: Step, plan: Plan, facts: Facts) -> Text:
             name=name,
         ),
         StepKind.STOP: say("Stop and disable etcd on {name}.", name=name),
+        StepKind.COPY: say(
+            "Copy the data of {name} to a folder before-repair-…, because the leader "
+            "will overwrite it.",
+            name=name,
+        ),
         StepKind.START: say("Start {name} on its own data.", name=name),
         StepKind.DEFRAGMENT: say("Defragment {name}.", name=name),
         StepKind.RESTORE: say(
@@ -78,7 +83,7 @@ def list_warnings(
             "The database has been full. Writes may fail until you free space, as "
             "etcdpanel diagnose shows."
         )
-    yield from _list_assumed_deletes(plan.kept.data.fingerprint, facts)
+    yield from _list_probable_deletes(plan.kept.data.fingerprint, facts)
     if not plan.names(StepKind.RESTORE):
         if plan.steps and any(one.is_static_pod for one in installers):
             yield say("While etcd is stopped on a machine, so is its API server.")
@@ -92,7 +97,7 @@ def list_warnings(
             yield manual_steps.V2_NOTE
 
 
-def _list_assumed_deletes(kept: str, facts: Facts) -> Iterator[Text]:
+def _list_probable_deletes(kept: str, facts: Facts) -> Iterator[Text]:
     for one in facts.machines:
         found = one.data and facts.comparison.find(kept, one.data.fingerprint)
         if found and found.newer == kept and (text := found.describe_deletes(one.name)):

@@ -14,6 +14,7 @@ class StepKind(StrEnum):
 
     REMOVE_FORCE = "remove_force_new_cluster"
     STOP = "stop"
+    COPY = "copy"
     START = "start"
     DEFRAGMENT = "defragment"
     RESTORE = "restore"
@@ -36,7 +37,8 @@ class State(StrEnum):
 class MachineFacts:
     """A machine with a shell, or a member that is known only by its endpoint.
 
-    `obstacles` say why a kind of step cannot run on it. `free` is in bytes.
+    `obstacles` say why a kind of step cannot run on it. `free` is in bytes, as is the
+    `size` of its database and WAL. `old` has the paths of data that was set aside.
     With `is_forced`, its settings have force-new-cluster. `restarts` describes a
     restart loop, in which it counts as STOPPED.
     """
@@ -48,6 +50,8 @@ class MachineFacts:
     has_shell: bool = True
     is_enabled: bool = True
     free: int | None = None
+    size: int = 0
+    old: tuple[str, ...] = ()
     version: tuple[int, ...] = ()
     is_forced: bool = False
     restarts: Text = NOTHING
@@ -60,6 +64,12 @@ class MachineFacts:
     @property
     def member_id(self) -> str:
         return self.data.member_id if self.data else ""
+
+    @property
+    def copy_name(self) -> str:
+        """The folder for a copy of its data. It is fixed, so that one copy is made."""
+        revision = self.data.revision if self.data else 0
+        return f"before-repair-{self.member_id}-{revision}"
 
     @property
     def consent(self) -> str:

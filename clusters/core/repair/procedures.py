@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from clusters.core.backups.revisions import FIRST_WITH_BUMP
 from clusters.core.etcd.releases import Version
+from clusters.core.etcd.topology import quorum
 from clusters.core.repair import manual_steps, own_procedures
 from clusters.core.repair import procedure_steps as steps
 from clusters.core.repair.manual_steps import ManualStep, Script
@@ -129,8 +130,8 @@ def _keep_step(machines: Machines, name: str, text: Text) -> ManualStep:
 def _restart_step(machines: Machines, name: str) -> ManualStep:
     text = say(
         "Start it only if its copy has keys and the cluster's ID, and keeping the "
-        "cluster's data loses no key. If it then serves, it needs no replacement. "
-        "Otherwise stop it again as above."
+        "cluster's data loses no key, or only keys that you know to be deleted. If it "
+        "then serves, it needs no replacement. Otherwise stop it again as above."
     )
     title = say("Restart it if it has its data")
     return ManualStep("restart", title, text, steps.start_scripts(machines, [name]))
@@ -309,7 +310,7 @@ def _start_majority_step(machines: Machines) -> ManualStep:
             "cluster ID, and no note of damage, start only those. Then go to the last "
             "step, which shows how to bring back any other member. Otherwise keep all "
             "members off, and go on.",
-            count=len(names) // 2 + 1,
+            count=quorum(len(names)),
         ),
         steps.start_scripts(machines, names),
     )

@@ -257,6 +257,18 @@ class MachineScripts:
     def set_aside(self, stamp: str) -> str:
         return self._changing(*_require_unchanged(stamp), *_SET_ASIDE)
 
+    def copy_aside(self, folder: str) -> str:
+        """Copy the data, which gets the folder's name only when it is complete."""
+        return self._reading(
+            wal_scripts.COPY,
+            'work="$home/etcdpanel-copy"; rm -rf "$work"',
+            """trap 'rm -rf "$work"' EXIT; trap 'exit 1' HUP INT TERM PIPE""",
+            'install -d -m 700 "$work" "$work/snap" "$work/wal"',
+            'copy_file() { cp "$1" "$work/${2#member/}"; }; copy',
+            'chown -R "$(stat -Lc %u:%g "$db")" "$work"; sync -f "$work"',
+            f'mv -T "$work" "$home"/{quote(folder)}',
+        )
+
     def write(self, texts: Mapping[str, str]) -> str:
         """Replace the settings. A service keeps running, but a Pod is recreated."""
         is_on = self.setup.source == MANIFEST

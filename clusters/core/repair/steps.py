@@ -22,8 +22,6 @@ from clusters.core.text import say
 CORRUPT = "CORRUPT"
 # etcd preallocates two WAL files.
 _WAL_BYTES = 128 << 20
-# A restore also keeps the file, for the comparison with machines that return.
-_COPIES_NEEDED = {StepKind.RESTORE: 2, StepKind.JOIN: 1, StepKind.START: 0}
 _BLOATED = 1.5
 _MAY_SERVE = {State.SILENT, State.SERVES}
 
@@ -55,7 +53,7 @@ class StepPlanner:
     kept: Source
 
     def list_uncovered(self) -> tuple[MachineFacts, ...]:
-        """Return the machines with data that the kept data does not contain."""
+        """Return the machines whose data only the user can give up."""
         return tuple(
             one
             for one in self.facts.machines
@@ -227,6 +225,7 @@ class StepPlanner:
         ]
         steps = (
             *self._stop(stopped),
+            *(Step(StepKind.COPY, m.name) for m in staying if self._needs_copy(m)),
             *(Step(StepKind.START, one.name) for one in started),
             *(Step(StepKind.JOIN, name) for name in unstarted),
             *(
@@ -257,11 +256,17 @@ class StepPlanner:
         machine = next((m for m in self._machines if m.name == step.name), None)
         if machine and (why := machine.obstacles.get(step.kind)):
             raise refusals.obstacle(machine.name, why)
-        if machine is None or step.kind not in _COPIES_NEEDED:
+        if machine is None or machine.free is None:
             return
-        data, is_start = self.kept.data, step.kind is StepKind.START
-        needed = _COPIES_NEEDED[step.kind] * data.size + _WAL_BYTES // (1 + is_start)
-        if machine.free is not None and machine.free < needed:
+        needed = {
+            # It also keeps the file, for the comparison with machines that return.
+            StepKind.RESTORE: 2 * self.kept.data.size + _WAL_BYTES,
+            StepKind.JOIN: self.kept.data.size + _WAL_BYTES,
+            # The member then receives the leader's database beside its own.
+            StepKind.COPY: machine.size + self.kept.data.size + _WAL_BYTES // 2,
+            StepKind.START: _WAL_BYTES // 2,
+        }.get(step.kind, 0)
+        if machine.free < needed:
             raise refusals.too_little_space(machine.name, machine.free, needed)
 
     def _check_versions(self, plan: Plan) -> None:
@@ -302,8 +307,19 @@ class StepPlanner:
         ]
 
     def _covers(self, machine: MachineFacts) -> bool:
-        data = machine.data
-        return not data or self.facts.comparison.covers(self.kept.data, data)
+        """A member that is only behind needs no consent, since its data stays."""
+        data, kept, comparison = machine.data, self.kept.data, self.facts.comparison
+        if data is None or comparison.covers(kept, data):
+            return True
+        return data.is_complete and comparison.is_behind(kept, data)
+
+    def _needs_copy(self, machine: MachineFacts) -> bool:
+        """The leader will overwrite its data, which may have the only copy of a key."""
+        data, comparison = machine.data, self.facts.comparison
+        has_copy = any(path.endswith(f"/{machine.copy_name}") for path in machine.old)
+        return bool(
+            data and comparison.may_be_only_copy(self.kept.data, data) and not has_copy
+        )
 
     def _serves_kept_data(self, machine: MachineFacts) -> bool:
         data, are_equal = machine.data, self.facts.comparison.are_equal

@@ -233,6 +233,8 @@ class Observer(Closing):
             peer_urls=seen.peer_urls,
             is_enabled=bool(seen["is_enabled"]),
             free=int(seen["free"] or 0),
+            size=int(seen["size"] or 0),
+            old=tuple(seen.old),
             version=seen.version,
             is_forced=seen.is_forced,
             restarts=restarts,

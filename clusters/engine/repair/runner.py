@@ -54,6 +54,7 @@ class Runner:
         handlers = {
             StepKind.REMOVE_FORCE: self._remove_force,
             StepKind.STOP: self._stop,
+            StepKind.COPY: self._copy,
             StepKind.START: self._start,
             StepKind.DEFRAGMENT: self._defragment,
             StepKind.RESTORE: self._restore,
@@ -147,6 +148,11 @@ class Runner:
         machine = self._observer.machines[step.name]
         seen = machine.seen
         machine.run(machine.scripts.stop(seen["cluster_id"], was_running=seen.runs))
+
+    def _copy(self, step: Step) -> None:
+        machine = self._observer.machines[step.name]
+        facts = next(one for one in self._facts.machines if one.name == step.name)
+        machine.run(machine.scripts.copy_aside(facts.copy_name))
 
     def _start(self, step: Step) -> None:
         machine = self._observer.machines[step.name]

@@ -71,6 +71,7 @@ class Machine:
     is_cut_off: bool = False
     is_gone: bool = False
     is_forced: bool = False
+    old: tuple[str, ...] = ()
 
 
 class World:
@@ -263,6 +264,7 @@ class World:
                     has_shell=has_shell,
                     is_enabled=one.runs,
                     is_forced=has_shell and one.is_forced,
+                    old=one.old,
                 )
             )
         snapshots = {
@@ -524,8 +526,8 @@ class Incident:
             self.excused |= {*world.machines[name].disk.writes} - {*kept.writes}
         starts = step.kind in {StepKind.START, StepKind.RESTORE, StepKind.JOIN}
         assert not (starts and machine.is_forced), "it would remove the other members"
-        if step.kind is StepKind.REMOVE_FORCE:
-            machine.is_forced = False
+        if step.kind in {StepKind.REMOVE_FORCE, StepKind.COPY}:
+            self._prepare(step, facts)
         elif step.kind is StepKind.STOP:
             before = len(world.quorums)
             world.stop(machine)
@@ -550,6 +552,14 @@ class Incident:
             self._join(step, machine, kept)
         else:
             self._promote(machine)
+
+    def _prepare(self, step, facts):
+        machine = self.world.machines[step.name]
+        if step.kind is StepKind.COPY:
+            seen = next(one for one in facts.machines if one.name == step.name)
+            machine.old += (f"/data/{seen.copy_name}",)
+        else:
+            machine.is_forced = False
 
     def _find_quorum(self, kept):
         found = [

@@ -124,6 +124,37 @@ def test_a_quorum_can_be_kept_although_a_stopped_member_has_more():
     assert [option.kept.name for option in caught.value.options] == ["m3", "m1"]
 
 
+@pytest.mark.parametrize(
+    ("stopped", "compared", "steps"),
+    [
+        ("3", {"unconfirmed": 1, "is_own_history": True}, "copy m3, start m3"),
+        (
+            "12",
+            {"unconfirmed": 1, "is_own_history": True},
+            "copy m3, start m1, start m2",
+        ),
+        ("3", {"is_own_history": True}, "start m3"),
+        ("3", {}, "copy m3, start m3"),  # the others may have restarted empty
+    ],
+)
+def test_what_may_be_the_only_copy_is_kept_from_the_leader(stopped, compared, steps):
+    facts = broken(stopped).look(ALL)[0]
+    for one in facts.machines[:2]:
+        data = replace(one.data, fingerprint="ahead", revision=9)
+        facts = change(facts, one.name, data=data)
+    older = facts.machines[2].data.fingerprint
+    found = Difference(
+        newer="ahead", older=older, relation=Relation.CANNOT_TELL, **compared
+    )
+    facts = replace(facts, comparison=Comparison((found,)))
+    assert list_steps(plan_repair(facts, Choices())) == steps
+    copied = change(facts, "m3", old=("/data/before-repair-a3-2",))
+    assert list_steps(plan_repair(copied, Choices())) == steps.removeprefix("copy m3, ")
+    if "copy" in steps:
+        full = change(facts, "m3", free=1 << 30, size=1 << 30)
+        assert "Free space on that disk" in refuse(plan_repair, full, Choices())
+
+
 def test_an_empty_cluster_on_a_new_machine_hides_no_member_of_a_snapshot():
     world = broken(wiped="123")
     world.files["0.db"] = broken().machines["m1"].disk

@@ -57,9 +57,12 @@ def test_harmless_cases_need_no_consent(operator):
     operator.write("/b/", 2, m1)
     operator.at(m1).etcdctl("compact", "--physical", "10")
     document, steps = read_plan(operator, [m3])
-    assert (steps, document["plan"]["loss"]) == ("start m3", "Loses no key.")
-    assert "count as deleted" in document["notes"][0]
-    operator.repair([m3])
+    assert steps == "copy m3, start m3"
+    assert document["plan"]["loss"] == "Loses up to 1 key (/gone/0)."
+    assert "probably deleted" in document["notes"][0]
+    assert "before-repair-" in operator.repair([m3])
+    m3.machine.run("grep -q /gone/0 $(find /var/lib/etcd -path '*/before-*/snap/db')")
+    m3.machine.run("find /var/lib/etcd -path '*/before-*/wal/*.wal' | grep -q .")
 
     restart_empty(m3)
     output = operator.repair([m3], "--give-up=m3@0")
