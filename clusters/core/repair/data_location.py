@@ -1,14 +1,11 @@
 """Shell lines with which the restore commands find an installer's data directory."""
 
-from shlex import quote
+import re
 
-from clusters.core.repair.restore_targets import (
-    NAME_PLACEHOLDER,
-    STOPPED_POD,
-    Installer,
-)
+from clusters.core.protobuf import encode_field
+from clusters.core.repair.restore_targets import STOPPED_POD, Installer
 
-_ASK_NAME = '"${MEMBER_NAME:?Set it to the --name of this member.}"'
+_ID = re.compile("[0-9a-f]{1,16}")
 _READ_LINE = (
     r"""setting() { sed -n "s/^[ -]*$1=//p" "$config" 2>/dev/null | tail -n 1 | """
     r"""tr -d "\"'\r" | sed 's/ *$//'; }"""
@@ -39,32 +36,46 @@ _ON_HOST = r"""on_host() { [ -z "$1" ] || tr -d "\"'\r" <"$config" | awk -v dir=
   END { end(); rest = substr(dir, length(best) + 1); sub(/\/*$/, "", rest)
     print host[volume] rest }'; }""".splitlines()
 
+# Each WAL file begins with the member's ID, and a running etcd locks its database.
+_CHECK_GUESS = r"""db="$data/member/snap/db"
+is_own() { od -An -v -tx1 -j24 -N40 "${1%/snap/db}"/wal/*.wal 2>/dev/null |
+  tr -d ' \n' | grep -q "$id"; }
+if ! is_own "$db" || flock -n "$db" true; then
+  other=$(find / -path /proc -prune -o -path '*/member/snap/db' -print 2>/dev/null |
+    while read -r each; do
+      [ ! "$each" -ef "$db" ] && is_own "$each" || continue
+      is_own "$db" && [ ! "$each" -nt "$db" ] || echo "${each%/member/snap/db}"
+    done)
+  [ -z "$other" ] || fail "This member's newest data is in $other, not in $data. Get \
+the commands again with that --data-dir. If that is a copy, rename its folder member."
+fi""".splitlines()
 
-def locate_lines(name: str, installer: Installer, data_dir: str) -> list[str]:
-    """Set $data and $wal. The machine's settings replace the installer's default.
 
-    A name that the cluster reports must not lead out of the data directory.
-    """
-    word = quote(name) if name and name.isprintable() else _ASK_NAME
-    is_path = "/" in name or name in {".", ".."}
-    parts = (part and quote(part) for part in data_dir.split(NAME_PLACEHOLDER))
-    data = f"data={(_ASK_NAME if is_path else word).join(parts)}"
-    if not installer.config:
-        return [data, 'wal="${WAL_DIR:-$data/member/wal}"']
+def _is_guess(installer: Installer, data_dir: str) -> bool:
+    return bool(installer.config) and data_dir == installer.data_dir
+
+
+def check_lines(member_id: str, installer: Installer, data_dir: str) -> list[str]:
+    """Fail if $data is a guess, and the member has newer data in another folder."""
+    if not (_is_guess(installer, data_dir) and _ID.fullmatch(member_id)):
+        return []
+    return [f"id={encode_field(1, int(member_id, 16)).hex()}", *_CHECK_GUESS]
+
+
+def locate_lines(word: str, installer: Installer, data_dir: str) -> list[str]:
+    """Set $data to the shell `word`. The machine's settings replace a default."""
+    data = f"data={word}"
+    if not _is_guess(installer, data_dir):
+        return [data]
     is_pod = installer.is_static_pod
     in_unit = _READ_FLAG if installer.has_flags_in_unit else _READ_VARIABLE
-    flags = ("data-dir", "wal-dir")
-    if not (is_pod or installer.has_flags_in_unit):
-        flags = ("ETCD_DATA_DIR", "ETCD_WAL_DIR")
-    lines = [
+    setting = "data-dir" if is_pod or installer.has_flags_in_unit else "ETCD_DATA_DIR"
+    return [
         data,
         f"config={installer.config}",
         *([f'[ -f "$config" ] || config={STOPPED_POD}'] if is_pod else []),
         _READ_LINE if is_pod else in_unit,
-        f"dir=$(setting {flags[0]}); wal=$(setting {flags[1]})",
+        f"dir=$(setting {setting})",
+        *([*_ON_HOST, 'dir=$(on_host "$dir")'] if is_pod else []),
+        'data="${dir:-$data}"',
     ]
-    if is_pod:
-        lines += [*_ON_HOST, 'dir=$(on_host "$dir"); wal=$(on_host "$wal")']
-    if data_dir == installer.data_dir:
-        lines.append('data="${dir:-$data}"')
-    return [*lines, 'wal="${wal:-$data/member/wal}"']

@@ -21,7 +21,8 @@ from clusters.core.text import NOTHING, Text, say
 
 _HOST = re.compile(r"://(?:\[([\w:.]+)\]|(\w[\w.-]*))", re.ASCII)
 _CREDENTIALS = ("--cacert", "--cert", "--key", "--user")
-_ASK_NAME, _ASK_PEERS = '"${MEMBER_NAME:?}"', '"${PEER_URLS:?}"'
+_ASK_NAME = '"${MEMBER_NAME:?Set it to the --name of this member.}"'
+_ASK_PEERS = '"${PEER_URLS:?}"'
 _URL = re.compile(r"https?://[\w.:\[\]%-]+/?", re.ASCII)
 
 

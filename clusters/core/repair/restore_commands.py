@@ -13,7 +13,7 @@ from clusters.core.external.members import ExternalMember
 from clusters.core.external.snapshots import OPENSHIFT
 from clusters.core.repair import own_procedures, procedure_steps
 from clusters.core.repair import restore_scripts as scripts
-from clusters.core.repair.data_location import locate_lines
+from clusters.core.repair.data_location import check_lines, locate_lines
 from clusters.core.repair.manual_steps import (
     FIRST_WITHOUT_V2,
     KEEP_OFF_NOTE,
@@ -232,8 +232,9 @@ class ManualRestore:
             ]
             sha256 = self._source.manifest.sha256
             command = [program, *map(quote, flags)]
+            check = check_lines(self._voters[name].id, self._installer, self._data_dir)
             return scripts.prepare_script(
-                self._file, sha256, locate, self._token, command
+                self._file, sha256, [*locate, *check], self._token, command
             )
 
         description = say(
@@ -324,10 +325,10 @@ class ManualRestore:
     ) -> tuple[Script, ...]:
         """Build a script from each restored member's name and its `locate` lines."""
         voters = self._all_voters if everywhere else self._voters
-        place = self._installer, self._data_dir
+        place, word = (self._installer, self._data_dir), self._machines.format_data_dir
         built = (
-            Script(name, build(name, locate_lines(member.name, *place)))
-            for name, member in voters.items()
+            Script(name, build(name, locate_lines(word(name), *place)))
+            for name in voters
         )
         return tuple(script for script in built if script.text)
 

@@ -51,6 +51,13 @@ def test_scripts_are_valid_shell_and_remove_no_files(installer):
     assert "rm " not in text
 
 
+def test_only_a_guessed_directory_is_checked_and_only_with_a_valid_id():
+    invalid = (member(1, "a", id="-1"),)
+    assert "\nid=081f\n" in scripts("debian")["prepare"]["a"]
+    assert "\nid=" not in scripts("other")["prepare"]["a"]
+    assert "\nid=" not in scripts("debian", members=invalid)["prepare"]["a"]
+
+
 def test_further_writes_do_not_change_the_commands():
     assert scripts(highest_revision=5000) == scripts()
 

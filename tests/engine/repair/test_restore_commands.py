@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import subprocess
 from dataclasses import asdict
 from functools import partial
@@ -11,6 +12,9 @@ import pytest
 from django.core.management import call_command
 
 from clusters import actions
+from clusters.core.repair.data_location import check_lines
+from clusters.core.repair.restore_scripts import subshell
+from clusters.core.repair.restore_targets import INSTALLERS
 from clusters.engine.checkup.collector import collect_due
 from clusters.engine.health import full_check
 from clusters.models import Cluster
@@ -122,6 +126,36 @@ def test_commands_restore_the_keys_and_can_be_undone(
         etcd.wait_healthy()
         assert read_keys(etcd) == later
     assert list(work.iterdir()) == [file]
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.7"])
+def test_a_guess_of_the_data_directory_is_refused_if_another_is_newer(tmp_path, line):
+    def check(folder):
+        installer = INSTALLERS["debian"]
+        script = subshell(
+            'find() { shift; command find "$PWD" "$@"; }',  # only this test's files
+            f"data={folder}",
+            *check_lines(member_id, installer, installer.data_dir),
+        )
+        done = subprocess.run(
+            ["sh", "-c", script], cwd=tmp_path, capture_output=True, check=False
+        )
+        assert bool(done.returncode) == bool(done.stderr)
+        return done.stderr.decode()
+
+    with running_etcd(tmp_path / "etcd", line=line) as etcd:
+        (member,) = etcd.members
+        member_id = etcd.etcdctl("member", "list").partition(",")[0]
+        data = member.folder / "data"
+        shutil.copytree(data, tmp_path / "stale")
+        (tmp_path / "empty/member").mkdir(parents=True)
+        etcd.etcdctl("put", "later", "1")
+        until(lambda: check("stale"))
+        assert not check(data)
+        member.kill()
+        assert not check(data)
+        assert f"newest data is in {data}, not in stale." in check("stale")
+        assert str(data) in check("empty")
 
 
 @pytest.mark.parametrize(
