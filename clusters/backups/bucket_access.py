@@ -9,10 +9,9 @@ from obstore import exceptions as obstore_errors
 
 from clusters.backups.destination_errors import translate_store_errors
 from clusters.backups.object_stores import open_bucket_store
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.errors import BackendError
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 _TEST_FILE = "etcdpanel-test"
 _REFUSED = "place_refused"

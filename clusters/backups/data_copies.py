@@ -197,7 +197,7 @@ def open_path(path: Path, progress: StageProgress) -> OpenCopy:
 
 
 def open_archive(archive: BinaryIO, progress: StageProgress) -> OpenCopy:
-    """Unpack it. Its fingerprint is that of the archive, which a script can check."""
+    """Unpack it. Its fingerprint is that of the archive."""
     archive.seek(0)
     digest = hashlib.sha256()
     for chunk in iter(partial(archive.read, _CHUNK_BYTES), b""):
@@ -286,7 +286,7 @@ def compare_opened(
     return ComparedFiles(
         {path: one.data for path, one in copies.items()},
         comparison,
-        {path: one.commit for path, one in copies.items() if one.commit},
+        any(one.commit for one in copies.values()),
         tuple(
             path
             for path, one in copies.items()

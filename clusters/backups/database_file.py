@@ -51,7 +51,6 @@ from clusters.backups.member_files import is_locked
 from clusters.backups.private_copy import PrivateCopy
 from clusters.backups.unpacking import Unpacker
 from clusters.core.advice.evidence import Evidence, History
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.results import Gap, SnapshotScope
 from clusters.core.checkup.kubernetes import KEYS, detect_kubernetes
 from clusters.core.diagnose.database import AnalyzedDatabase
@@ -62,7 +61,7 @@ from clusters.core.diagnose.startup import (
     find_pending,
 )
 from clusters.core.errors import BackendError, PanelError, SpecError
-from clusters.core.text import NOTHING, Text, quote, say
+from clusters.core.text import NOTHING, Text, join_sentences, quote, say
 from clusters.disk import describe_os_error
 
 # Receives a stage, and the share of it that is done.

@@ -9,13 +9,12 @@ from html import unescape
 from obstore import exceptions as obstore_errors
 
 from clusters.backups.machine_identity import IdentitySource, find_identity_source
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.audit.redaction import REDACTED, redact_text
 from clusters.core.backups.change_log import LOG_DAMAGED
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.backups.sas_tokens import sas_problem
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.text import Text, quote, say
+from clusters.core.text import Text, join_sentences, quote, say
 
 UNSUPPORTED, MISSING = "place_unsupported", "copy_missing"
 # Error codes that mean a bad copy rather than an unreachable destination.

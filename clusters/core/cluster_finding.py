@@ -7,9 +7,8 @@ from enum import StrEnum, auto
 from math import inf
 from typing import Any
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.command_lookup import to_current_words
-from clusters.core.text import NOTHING, Text
+from clusters.core.text import NOTHING, Text, join_sentences
 
 
 class Severity(StrEnum):

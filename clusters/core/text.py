@@ -62,12 +62,16 @@ def say_count(count: int, one: str, many: str, /, **params: Value) -> Text:
     return Text(one if count == 1 else many, {"count": count, **params})
 
 
-def sentences(*texts: Text) -> Text:
+JOINED = say("{first} {second}")
+
+
+def join_sentences(*sentences: Text) -> Text:
     """Join the texts that are not empty."""
-    first, *others = [text for text in texts if text != NOTHING] or [NOTHING]
-    if not others:
-        return first
-    return say("{first} {then}", first=first, then=sentences(*others))
+    joined = NOTHING
+    for sentence in filter(None, sentences):
+        both = Text(JOINED.template, {"first": joined, "second": sentence})
+        joined = both if joined else sentence
+    return joined
 
 
 def with_details(public: Text, detailed: Text) -> Text:

@@ -13,14 +13,13 @@ from http import HTTPStatus
 from apprise import NotifyBase, NotifyFormat, NotifyType
 from requests import Response
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import PanelError
 from clusters.core.notifications.message import (
     SendResult,
     ServiceMessage,
     break_markup,
 )
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 from clusters.notifications import incidents
 from clusters.notifications.apprise_urls import load_plugin
 from clusters.notifications.failures import (

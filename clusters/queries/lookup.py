@@ -6,10 +6,9 @@ from typing import Any
 
 from django.db.models import Q, QuerySet
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.named_snapshot import find_last_before_reset, find_named
 from clusters.core.errors import Problem, SpecError, advisory_problem, field_error
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 from clusters.models import Cluster, Operation, Place, Snapshot
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.history import load_history

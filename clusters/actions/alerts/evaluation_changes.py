@@ -9,7 +9,7 @@ from django.db.models import Exists, OuterRef, QuerySet
 
 from clusters.actions.alerts.analyses import add_finding, load_findings
 from clusters.actions.notifications.outbox import create_event, enqueue_notifications
-from clusters.core.alerts.conditions import Absence, AlertKey, Condition, join_sentences
+from clusters.core.alerts.conditions import Absence, AlertKey, Condition
 from clusters.core.alerts.lifecycle import (
     MAX_FLAPPING_SECONDS,
     Progress,
@@ -20,7 +20,7 @@ from clusters.core.alerts.lifecycle import (
 from clusters.core.alerts.notification import AlertEvent
 from clusters.core.alerts.rules import RULES, RuleName, Severity
 from clusters.core.alerts.silences import Matcher, is_silenced
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 from clusters.models import Alert, Cluster, Host, Silence
 from clusters.models.alert import AlertState
 from clusters.models.compiled import compiled_once

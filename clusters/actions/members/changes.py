@@ -26,10 +26,9 @@ from clusters.actions.submission import (
     run_idempotent,
 )
 from clusters.actions.tls.stages import create_new_authority, require_supplied_ca_stored
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.spec import MemberSpec
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 from clusters.models import Cluster, Host, Member, Operation
 from clusters.models.event import LogLine
 from clusters.models.external_rules import require_permitted

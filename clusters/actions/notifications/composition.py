@@ -8,7 +8,6 @@ from datetime import datetime
 from django.db.models import Case, When
 from django.utils import translation
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.alerts.notification import AlertEvent, EventKind
 from clusters.core.alerts.rules import Severity
 from clusters.core.notifications import schedule
@@ -16,6 +15,7 @@ from clusters.core.notifications.addresses import WEBHOOK
 from clusters.core.notifications.events import load_event
 from clusters.core.notifications.incident_services import CLOSABLE, OPEN_ONLY
 from clusters.core.notifications.message import ServiceMessage
+from clusters.core.text import join_sentences
 from clusters.models import Channel, ChannelAlert, Delivery
 from clusters.queries.notifications import bodies
 from clusters.queries.notifications.wording import title_of

@@ -24,12 +24,11 @@ from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.provisioning.protection import set_protected
 from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import Actor, get_active_operation
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import PanelError, SpecError
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.health.stopped import stopped_problem
 from clusters.core.rollouts.fields import PROTECTED, THRESHOLDS, WINDOW
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.models import (
     ApiToken,
     Cluster,

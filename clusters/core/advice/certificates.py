@@ -5,7 +5,6 @@ from dataclasses import dataclass, replace
 from math import inf
 
 from clusters.core.advice.evidence import Certificate, Evidence
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.clock import DAY, format_time
 from clusters.core.cluster_finding import (
     Finding,
@@ -15,7 +14,7 @@ from clusters.core.cluster_finding import (
     panel_remedy,
 )
 from clusters.core.health import unknown_cas
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 from clusters.core.tls.expiry import (
     CA_NOTICE_FACTOR,
     CRITICAL_DAYS,

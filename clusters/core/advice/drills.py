@@ -3,7 +3,6 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.drill import (
     DATA_REPLACED,
     DIFFERS,
@@ -21,7 +20,7 @@ from clusters.core.cluster_finding import (
     Severity,
     panel_remedy,
 )
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 FAILED, OVERDUE = "drill_failed", "drill_overdue"
 LABELS = {FAILED: say("drill failed"), OVERDUE: say("drill overdue")}

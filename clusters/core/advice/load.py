@@ -5,10 +5,9 @@ from dataclasses import dataclass, field
 
 from clusters.core.advice.space_facts import LeaseEvidence
 from clusters.core.advice.space_remedies import AFTER_DELETES
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, Severity
 from clusters.core.quantities import describe_duration, format_rate
-from clusters.core.text import NOTHING, say, say_count
+from clusters.core.text import NOTHING, join_sentences, say, say_count
 
 MANY_LEASES, LEASES_GROWING = "many_leases", "leases_growing"
 MANY_WATCHERS, SLOW_WATCHERS = "many_watchers", "slow_watchers"

@@ -10,14 +10,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.alerts.rules import COMMIT_SHARE, RULES, RuleName
 from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.metrics.histograms import Histogram, count_above, quantile, subtract
 from clusters.core.metrics.parsing import Calls, Reading
 from clusters.core.metrics.series import Series
 from clusters.core.quantities import describe_duration
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 SLOW_DISK, SLOW_LINK, ELECTIONS = (
     RuleName.SLOW_DISK,

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from clusters.core.advice.forecast import Forecast, forecast_space
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.advice.space_remedies import choose_remedies, is_filled_by_keys
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Finding, Severity
 from clusters.core.health.growth import HORIZON, HOUR
 from clusters.core.health.issue import IssueCode
@@ -18,7 +17,7 @@ from clusters.core.health.space import (
     format_sizes,
 )
 from clusters.core.quantities import format_bytes, format_in_unit
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 FILLING_FAST = "filling_fast"
 SHORTAGE_LABELS = {

@@ -6,7 +6,6 @@ from dataclasses import replace
 
 from clusters.core.advice.forecast import MIN_NEW_SHARE, Forecast, estimate_new_keys
 from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Remedy, RemedyKind, panel_remedy
 from clusters.core.command_lookup import to_current_words
 from clusters.core.etcd.auto_compaction import kept_seconds
@@ -21,7 +20,7 @@ from clusters.core.health.space import (
 from clusters.core.health.space_commands import SpaceCommands
 from clusters.core.health.write_blockers import larger_quota
 from clusters.core.quantities import describe_duration, format_bytes
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 QUOTA, RETENTION = "quota_backend_bytes", "auto_compaction_retention"
 # The revision mode is never advised: it runs only every 5 minutes.

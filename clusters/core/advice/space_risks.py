@@ -9,14 +9,13 @@ from clusters.core.advice.forecast import forecast_space
 from clusters.core.advice.space import SHORTAGE_LABELS, judge_space
 from clusters.core.advice.space_facts import MemberSize, SpaceFacts
 from clusters.core.advice.space_remedies import defragment, limit_history
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.clock import DAY, format_date
 from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.health.space import DEFAULT_QUOTA, QUOTA_SHARE
 from clusters.core.health.space_commands import defragment_each
 from clusters.core.quantities import format_bytes
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 NO_COMPACTION, FRAGMENTATION = "no_compaction", "fragmentation"
 ABOUT_SPACE = frozenset({*SHORTAGE_LABELS, QUOTA_SHARE, NO_COMPACTION, FRAGMENTATION})

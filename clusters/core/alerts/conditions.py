@@ -6,10 +6,9 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from clusters.core.alerts.rules import RuleName, Severity
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 _MAX_NAMES = 10
-JOINED = say("{first} {second}")
 _MAX_SENTENCES = 5
 
 
@@ -126,14 +125,6 @@ class ConditionCollector:
 def list_names(names: Iterable[str]) -> str:
     ordered = sorted(set(names))
     return ", ".join(ordered[:_MAX_NAMES]) + (", …" if ordered[_MAX_NAMES:] else "")
-
-
-def join_sentences(*sentences: Text) -> Text:
-    joined = NOTHING
-    for sentence in filter(None, sentences):
-        both = Text(JOINED.template, {"first": joined, "second": sentence})
-        joined = both if joined else sentence
-    return joined
 
 
 def join_first_sentences(sentences: Iterable[Text]) -> Text:

@@ -3,10 +3,10 @@
 from dataclasses import dataclass
 from enum import StrEnum
 
-from clusters.core.alerts.conditions import Condition, join_sentences
+from clusters.core.alerts.conditions import Condition
 from clusters.core.alerts.rules import RuleName
 from clusters.core.jobs import JOBS
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 
 # A shorter failure is a restart, and is not reported.
 CONFIRM_SECONDS = 30

@@ -12,13 +12,12 @@ from clusters.core.advice.space_remedies import (
     defragment,
     limit_history,
 )
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.finding import FREE_PAGES, FREQUENT_WRITES, OLD_REVISIONS
 from clusters.core.analysis.results import AnalysisResult, Cure, CureKind, Setting
 from clusters.core.cluster_finding import Remedy, RemedyKind
 from clusters.core.etcd.topology import failures_survived
 from clusters.core.members.validation import BREAKS_QUORUM
-from clusters.core.text import NOTHING
+from clusters.core.text import NOTHING, join_sentences
 
 
 def with_cures(result: AnalysisResult, facts: SpaceFacts) -> AnalysisResult:

@@ -16,7 +16,6 @@ from clusters.core.advice.load import (
 from clusters.core.advice.space_facts import LeaseEvidence, SpaceFacts
 from clusters.core.advice.space_remedies import AFTER_DELETES, is_filled_by_keys
 from clusters.core.advice.space_risks import MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.measurements import (
     Load,
     get_load,
@@ -36,7 +35,7 @@ from clusters.core.analysis.results import (
 from clusters.core.analysis.wording import count_keys, name_row
 from clusters.core.health.growth import HOUR
 from clusters.core.quantities import format_bytes, format_rate
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 OLD_REVISIONS, CURRENT_KEYS, FREE_PAGES = "old_revisions", "current_keys", "free_pages"
 FREQUENT_WRITES, NEW_KEYS = "frequent_writes", "new_keys"

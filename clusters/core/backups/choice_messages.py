@@ -3,7 +3,6 @@
 import math
 from collections.abc import Iterable
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import GAP_CAUSES, GapReason
 from clusters.core.backups.manifest import Manifest, get_snapshot_id
 from clusters.core.backups.restore_window import Range, Run
@@ -11,7 +10,7 @@ from clusters.core.backups.rewind import describe_compacted
 from clusters.core.clock import format_time
 from clusters.core.errors import SpecError, field_error
 from clusters.core.keyspace.errors import FUTURE_REVISION, REVISION_COMPACTED
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 
 SEVERAL_HISTORIES = "several_histories"
 TIME_BEFORE_WINDOW = "time_before_window"

@@ -2,11 +2,11 @@
 
 from collections.abc import Sequence
 
-from clusters.core.alerts.conditions import join_first_sentences, join_sentences
+from clusters.core.alerts.conditions import join_first_sentences
 from clusters.core.backups.drill import FaultyFile, FileFault
 from clusters.core.backups.key_file import KEY_FILE, KeyFiles
 from clusters.core.errors import BackendError
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 
 # The next step is a repair of the destination, or a new snapshot.
 FILES_FAULTY, FILES_LOST = "drill_files_faulty", "drill_files_lost"

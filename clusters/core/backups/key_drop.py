@@ -3,11 +3,10 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.manifest import Manifest, get_snapshot_id
 from clusters.core.backups.retention import is_sharp_drop
 from clusters.core.clock import format_time
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 
 AFTER_KEY_DROP = "after_key_drop"
 

@@ -3,9 +3,8 @@
 import re
 from dataclasses import dataclass, field
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import BackendError
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 MARKER_FILE, KEY_FILE = "etcdpanel.json", "etcdpanel-key.age"
 KEY_FILE_DIFFERS, KEY_FILE_IN_USE = "key_file_differs", "key_file_in_use"

@@ -5,7 +5,6 @@ from dataclasses import replace
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import (
     BEHIND_PROXY,
@@ -17,7 +16,7 @@ from clusters.core.checkup.results import (
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, panel_remedy
 from clusters.core.etcd.etcdctl_line import EtcdctlLine
 from clusters.core.etcd.flag_releases import as_flag
-from clusters.core.text import quote, say
+from clusters.core.text import join_sentences, quote, say
 
 _LISTENERS_UNKNOWN = Unchecked(
     say(

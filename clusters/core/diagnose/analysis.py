@@ -7,7 +7,6 @@ from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.advice.space_remedies import DELETE_KEYS
 from clusters.core.advice.space_risks import ABOUT_SPACE
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.cures import choose_early_remedies
 from clusters.core.analysis.finding import (
     CAUSE_UNKNOWN,
@@ -24,7 +23,7 @@ from clusters.core.checkup.rules import RULES
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, Severity
 from clusters.core.diagnose.redaction import hide_strings
 from clusters.core.diagnose.report import NotChecked, Report
-from clusters.core.text import NOTHING, say
+from clusters.core.text import NOTHING, join_sentences, say
 
 # A rule below its own threshold has not passed if its subject is the cause.
 _RULE_OF_CAUSE = {

@@ -4,7 +4,6 @@ import shlex
 from collections.abc import Iterator
 
 from clusters.core.advice.members import SEE_STEPS
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.manifest import DataComparison
 from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.diagnose.observation import Comparison, Observation
@@ -22,7 +21,7 @@ from clusters.core.health.revisions import (
     find_unequal,
     read_positions,
 )
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 
 CONSISTENCY = say("Data consistency")
 _CODE = "consistency"

@@ -5,7 +5,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from clusters.core.advice.space_risks import ABOUT_SPACE
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind
 from clusters.core.diagnose.observation import Observation
 from clusters.core.diagnose.option_syntax import (
@@ -18,7 +17,7 @@ from clusters.core.etcd.etcdctl_line import EtcdctlLine
 from clusters.core.external.etcdctl_flags import FLAGS, variable_name
 from clusters.core.external.examination_rules import can_be_endpoint
 from clusters.core.health.issue import IssueCode
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 
 _SAME_CURE = Remedy(text=say("The cure above resolves this too."))
 _ANALYZE = Remedy(

@@ -8,7 +8,6 @@ from clusters.core.advice.evidence import Evidence, History
 from clusters.core.advice.load import LoadFacts
 from clusters.core.advice.space_facts import SpaceFacts
 from clusters.core.advice.space_remedies import defragment
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.results import AnalysisResult
 from clusters.core.analysis.wording import count_keys
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
@@ -35,7 +34,7 @@ from clusters.core.health.issue import IssueCode
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.health.write_blockers import CORRUPT, NOSPACE
 from clusters.core.quantities import format_bytes
-from clusters.core.text import NOTHING, quote, say
+from clusters.core.text import NOTHING, join_sentences, quote, say
 
 _CODES = (
     ItemCode.QUOTA,

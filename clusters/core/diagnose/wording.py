@@ -1,7 +1,6 @@
 """Choose the wording of shared messages for a reader who has no panel."""
 
-from clusters.core.alerts.conditions import JOINED, join_sentences
-from clusters.core.text import Text
+from clusters.core.text import JOINED, Text, join_sentences
 
 
 def without_panel(text: Text) -> Text:

@@ -3,10 +3,9 @@
 Unavailable means that the settings may be right. Any other error needs a change.
 """
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.ids import as_hex
-from clusters.core.text import Text, quote, say
+from clusters.core.text import Text, join_sentences, quote, say
 
 OTHER_CLUSTER, SILENT = "endpoint_other_cluster", "endpoint_silent"
 NOT_CONNECTED = {"endpoint_refused", "endpoint_unreachable", "endpoint_unresolved"}

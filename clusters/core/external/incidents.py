@@ -4,14 +4,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.external.member_health import NEVER_STARTED
 from clusters.core.health.facts import ClusterHealthFacts, MemberHealthFacts
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.spec import Role
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 
 # With any other cause, such as a refused certificate, the connection needs the repair.
 _DOWN_CAUSES = frozenset(

@@ -7,7 +7,6 @@ linearizable read proves a quorum; silence proves nothing.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.topology import quorum
 from clusters.core.external.incidents import find_incident, repair_command
@@ -21,7 +20,7 @@ from clusters.core.health.reachability import HOST_UNREACHABLE
 from clusters.core.health.status import ClusterState, describe_fault_tolerance
 from clusters.core.health.summary import HealthSummary, describe_cut_off
 from clusters.core.observed import NO_LEADER, MemberReport
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 
 LEARNERS_ONLY = "learners_only"
 KEEP_LEFT_OUT_OFF = say(

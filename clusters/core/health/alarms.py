@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.etcdctl_line import EtcdctlLine
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.divergence import COMPARE_FIRST
@@ -12,7 +11,7 @@ from clusters.core.health.space import SpaceState, get_space_usage
 from clusters.core.health.space_commands import build_space_issue
 from clusters.core.observed import MemberReport
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 from clusters.core.tls.client_files import etcdctl_command
 
 SPACE_CODES = frozenset(

@@ -10,11 +10,10 @@ from functools import partial
 from types import MappingProxyType
 from typing import NamedTuple
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.etcdctl_line import EtcdctlLine
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.revisions import Positions
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 
 COMPARE_FIRST = say(
     "Replace no member yet: even a majority can be wrong, as after a restart without "

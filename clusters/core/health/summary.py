@@ -8,7 +8,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import reduce
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.addresses import ADDRESS_CHANGED, changed_address_advice
 from clusters.core.health.facts import ClusterHealthFacts
@@ -31,7 +30,7 @@ from clusters.core.health.status import (
     MemberStatus,
     describe_fault_tolerance,
 )
-from clusters.core.text import NOTHING, Text, quote, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, quote, say, say_count
 
 _SERVING = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
 _OTHER_MEMBERSHIP = {IssueCode.SPLIT, IssueCode.DEFINITION_OUTDATED}

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.clients.advertising import get_machine_address, listens_at
 from clusters.core.clients.locations import (
     ClientLocation,
@@ -13,7 +12,7 @@ from clusters.core.cluster_finding import Finding, build_warning
 from clusters.core.network.urls import is_loopback
 from clusters.core.plan.endpoints import Machines, compare_endpoints
 from clusters.core.spec import ANY_ADDRESS, ClusterSpec
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 from clusters.core.tls.names import server_names
 
 

@@ -4,13 +4,12 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Self
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.facts import ClusterHealthFacts
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.members.outdated import ALWAYS_ALLOWED, OutdatedDefinition
 from clusters.core.observed import MemberReport
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 
 CODE = IssueCode.SPLIT.value
 ADVICE = say(

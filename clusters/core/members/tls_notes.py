@@ -2,11 +2,10 @@
 
 from collections.abc import Iterator, Mapping
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Finding, build_warning
 from clusters.core.command_lookup import to_current_words
 from clusters.core.spec import BootstrapMode, ClusterSpec
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 from clusters.core.tls.stages import (
     Stage,
     available_stages,

@@ -3,7 +3,6 @@
 from collections.abc import Iterator
 
 from clusters.core.advice.evidence import Evidence
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.history import History
 from clusters.core.backups.manifest import get_snapshot_id
 from clusters.core.backups.restore_settings import raised_quota
@@ -11,7 +10,7 @@ from clusters.core.errors import Problem, advisory_problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import NOTHING, say, say_count
+from clusters.core.text import NOTHING, join_sentences, say, say_count
 from clusters.core.tls_state import TlsMode
 
 TARGET_HAS_KEYS, LEASES_RENEWED = "target_has_keys", "leases_renewed"

@@ -3,10 +3,9 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import ConflictError, Problem
 from clusters.core.health.stopped import RUNS_OUTSIDE, advise_hand_over
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 # The kind of the live read that finds them
 FIND_DEPENDENTS = "find_dependents"

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from clusters.core.advice.space_remedies import suggest_maintenance
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import RemedyKind
 from clusters.core.etcd.topology import quorum
 from clusters.core.health import lost_keys, unknown_cas
@@ -42,7 +41,7 @@ from clusters.core.recommendations.requests import (
 )
 from clusters.core.recommendations.space import space_candidates
 from clusters.core.takeover import records
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 # These are recommended with the reason why the candidates before them were refused.
 _LAST_RESORTS = {ActionKind.HOSTS, ActionKind.NO_WAY_OUT}

@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.absence import is_absent
 from clusters.core.health.addresses import ADDRESS_CHANGED
@@ -25,7 +24,7 @@ from clusters.core.recommendations.action import (
 )
 from clusters.core.recommendations.outside import BY_CAUSE, recommend_log, show_member
 from clusters.core.recommendations.requests import build_host_request
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 
 # A member that is silent for this long while the others serve is no longer starting.
 HUNG_SECONDS = 60

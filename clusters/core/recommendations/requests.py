@@ -4,7 +4,6 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.cluster_finding import Remedy
 from clusters.core.etcd.option_input import option_value
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
@@ -17,7 +16,7 @@ from clusters.core.recommendations.action import (
     PanelRequest,
     RecommendedAction,
 )
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 _CLUSTER, _MEMBER = "/clusters/{name}/", "/clusters/{name}/members/{member}/"
 # The method, path and command of panel actions.

@@ -20,7 +20,7 @@ from clusters.core.provisioning.validation import version_problems
 from clusters.core.provisioning.versions import resolve_version
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, Role
-from clusters.core.text import Text, say, say_count, sentences
+from clusters.core.text import Text, join_sentences, say, say_count
 
 MinorVersion = tuple[int, int]
 _Validator = Callable[[ClusterSpec, Version, Version], Iterator[Problem]]
@@ -296,7 +296,7 @@ def host_release_problems(
             version=goal,
             names=", ".join(versions),
         )
-        yield _problem("version_missing", sentences(text, advice))
+        yield _problem("version_missing", join_sentences(text, advice))
 
 
 def choose_available_target(

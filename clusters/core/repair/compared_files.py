@@ -17,14 +17,11 @@ class Option(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ComparedFiles:
-    """The `copies` by path. `commits` has what the WAL of each needs to be applied.
-
-    The WAL of the `databases` was not given.
-    """
+    """The `copies` by path. The WAL of the `databases` was not given."""
 
     copies: Mapping[str, DataCopy]
     comparison: Comparison
-    commits: Mapping[str, str]
+    can_apply_wal: bool
     databases: tuple[str, ...] = ()
 
     def list_pairs(self) -> Iterator[tuple[str, str, Difference]]:

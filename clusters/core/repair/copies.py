@@ -5,9 +5,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import NamedTuple
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.external.members import ExternalMember
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 
 FINGERPRINT_LENGTH = 12
 
@@ -140,8 +139,8 @@ class Difference:
             return NOTHING
         return say(
             "{name} has run in this cluster, so the keys that only it has were "
-            "probably deleted while it was away. They were not if the others' disks "
-            "have been rolled back, and a compaction has removed the proof.",
+            "probably deleted while it was away. After a compaction, a rollback of the "
+            "others' disks would look the same.",
             name=older,
         )
 

@@ -3,7 +3,6 @@
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.repair import manual_steps
 from clusters.core.repair.copies import DataCopy
 from clusters.core.repair.facts import (
@@ -15,7 +14,7 @@ from clusters.core.repair.facts import (
     StepKind,
 )
 from clusters.core.repair.restore_targets import Installer
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 
 def describe_state(machine: MachineFacts) -> Text:

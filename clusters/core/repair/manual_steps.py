@@ -11,7 +11,7 @@ from clusters.core.backups.revisions import MARGIN
 from clusters.core.etcd.releases import Version
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.snapshots import is_behind_proxy
-from clusters.core.text import NOTHING, Text, say, sentences
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 FIRST_WITHOUT_V2 = Version(3, 6, 0)
 V2_NOTE = say(
@@ -71,7 +71,7 @@ def describe_clients(*, is_kubernetes: bool) -> Text:
     """Say what the clients need after a restore."""
     if is_kubernetes:
         start = say("Then start the Kubernetes API servers that you stopped.")
-        return sentences(start, KUBERNETES_NOTES[1])
+        return join_sentences(start, KUBERNETES_NOTES[1])
     return say(
         "Then restart the clients that log in with a password, such as Patroni: "
         "requests with their old tokens hang. Start Patroni on the last primary first."

@@ -11,7 +11,7 @@ from clusters.core.repair.manual_steps import (
     ManualStep,
 )
 from clusters.core.repair.restore_targets import TALOS, Installer
-from clusters.core.text import Text, say, sentences
+from clusters.core.text import Text, join_sentences, say
 
 _PORTS = {"k3s": 6443, "rke2": 9345}
 _IF_COMPARED = say(
@@ -56,7 +56,7 @@ def member_steps(
         )
     title = say("Restart it if it has its data")
     if may_restart:
-        yield ManualStep("restart", title, sentences(_IF_COMPARED, text))
+        yield ManualStep("restart", title, join_sentences(_IF_COMPARED, text))
     yield from _keep_off(installer, name)
     text = say(
         "Unless etcd no longer lists it, run “{command}”, and check again.",
@@ -67,7 +67,7 @@ def member_steps(
     yield ManualStep(
         "remove",
         say("Remove {name} from the cluster", name=name),
-        sentences(_IF_COMPARED, text),
+        join_sentences(_IF_COMPARED, text),
     )
     yield _join_step(installer)
 
@@ -81,8 +81,9 @@ def quorum_steps(
         return
     if not file:
         text = say(
-            "If a majority has its data, and the comparison shows that one of them "
-            "contains the others, start them. You then need no further step."
+            "If a majority has exactly the data that you keep, one cluster ID, "
+            "and no note of damage, start only those. You then need no "
+            "further step."
         )
         yield ManualStep("start", say("Start the members that have their data"), text)
     yield from _keep_off(installer, others) if others else ()
@@ -97,7 +98,7 @@ def quorum_steps(
             command=f"talosctl -n NODE bootstrap --recover-from={file or 'FILE'}",
         )
         yield ManualStep(
-            "reset", title, text if file else sentences(_IF_COMPARED, text)
+            "reset", title, text if file else join_sentences(_IF_COMPARED, text)
         )
         return
     yield ManualStep("reset", title, _describe_reset(installer, server, file))
@@ -106,7 +107,7 @@ def quorum_steps(
         command=f"systemctl enable --now {installer.unit}",
     )
     title = say("Start only {names}", names=server)
-    yield ManualStep("start-server", title, sentences(text, KUBERNETES_NOTES[1]))
+    yield ManualStep("start-server", title, join_sentences(text, KUBERNETES_NOTES[1]))
     yield from (_join_step(installer),) if others else ()
 
 
@@ -120,7 +121,7 @@ def _keep_off(installer: Installer, names: str) -> Iterator[ManualStep]:
     )
     if installer.runs_pod:
         kill = say("Then run rke2-killall.sh, which stops etcd and all other Pods.")
-        text = sentences(text, kill)
+        text = join_sentences(text, kill)
     title = say("Keep {names} off, also after a reboot", names=names)
     yield ManualStep("keep-off", title, text)
 
@@ -128,7 +129,7 @@ def _keep_off(installer: Installer, names: str) -> Iterator[ManualStep]:
 def _describe_reset(installer: Installer, server: str, file: str) -> Text:
     program = installer.reset_program
     command = f"{program} server --cluster-reset"
-    first = sentences(
+    first = join_sentences(
         _IF_COMPARED,
         say(
             "The reset keeps the server's own data, so use the server whose data you "
@@ -146,7 +147,7 @@ def _describe_reset(installer: Installer, server: str, file: str) -> Text:
             program=program,
             path=f"/var/lib/rancher/{program}/server/token",
         )
-    return sentences(
+    return join_sentences(
         first,
         say(
             "On {name}, stop the service, and remove “server” from {config} and "

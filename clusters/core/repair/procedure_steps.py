@@ -11,7 +11,7 @@ from clusters.core.etcd.releases import Version
 from clusters.core.repair.manual_steps import ManualStep, Script, as_word
 from clusters.core.repair.repair_machines import Machines
 from clusters.core.repair.restore_targets import STOPPED_POD
-from clusters.core.text import NOTHING, Text, say, sentences
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 COPIES = "copies"
 _FIRST_WITH_LEARNERS = Version(3, 4, 0)
@@ -67,7 +67,7 @@ def look_steps(
     yield ManualStep(
         "look",
         say("Look at {name}", name=", ".join(names)),
-        sentences(text, _NO_FORCE),
+        join_sentences(text, _NO_FORCE),
         (
             *(Script(name, "\n".join([*log, *settings, _FIND_DATA])) for name in names),
             *(Script(name, settings[0]) for name in others),
@@ -109,7 +109,7 @@ def stop_step(
             "--restart=no NAME” and “docker stop NAME”. Undo that when you start the "
             "member again."
         )
-        text = sentences(text, how)
+        text = join_sentences(text, how)
     title = say("Keep {names} off, also after a reboot", names=", ".join(names))
     scripts = tuple(Script(one, "\n".join(lines)) for one in names if lines)
     return ManualStep(name, title, text, scripts)
@@ -137,7 +137,7 @@ def save_step(
     return ManualStep(
         "save",
         say("Save the data of {names}", names=", ".join(names)),
-        sentences(first, text),
+        join_sentences(first, text),
         (
             *([Script("", "\n".join(snapshots))] if snapshots else []),
             *(Script(n, archive.format(machines.name_file(n))) for n in names),
@@ -159,7 +159,9 @@ def compare_step(advice: Text) -> ManualStep:
     )
     command = f"etcdpanel diagnose --compare {COPIES}/* --apply-wal applied"
     title = say("Compare the data, and decide what is lost")
-    return ManualStep("compare", title, sentences(text, advice), (Script("", command),))
+    return ManualStep(
+        "compare", title, join_sentences(text, advice), (Script("", command),)
+    )
 
 
 def join_steps(
@@ -184,7 +186,7 @@ def join_steps(
         yield ManualStep(
             f"add-{number}",
             say("Add {name} again", name=name),
-            sentences(first, machines.describe_unknown(name), text),
+            join_sentences(first, machines.describe_unknown(name), text),
             (
                 Script("", machines.format_etcdctl(machines.list_urls(voters), *add)),
                 Script(name, format_set_aside(folder)),
@@ -235,6 +237,6 @@ def _describe_settings(machines: Machines) -> Text:
     )
     if not installer.config:
         where = say("A container must be created again with these settings.")
-        return sentences(text, where)
+        return join_sentences(text, where)
     config = STOPPED_POD if installer.is_static_pod else installer.config
-    return sentences(text, say("The settings are usually in {file}.", file=config))
+    return join_sentences(text, say("The settings are usually in {file}.", file=config))

@@ -13,7 +13,7 @@ from clusters.core.repair.manual_steps import ManualStep, Script
 from clusters.core.repair.repair_machines import Machines
 from clusters.core.repair.repair_source import RepairSource
 from clusters.core.repair.restore_targets import TALOS, RestoreTarget
-from clusters.core.text import Text, say, sentences
+from clusters.core.text import Text, join_sentences, say
 
 
 class Procedure(NamedTuple):
@@ -292,12 +292,12 @@ def _describe_stop(machines: Machines) -> Text:
         "that you kept."
     )
     if machines.installer.is_kubernetes:
-        return sentences(
+        return join_sentences(
             text, manual_steps.KUBERNETES_NOTES[0], machines.installer.note
         )
     if machines.source.application:
-        return sentences(text, manual_steps.KUBERNETES_NOTES[0])
-    return sentences(text, manual_steps.PATRONI_NOTE)
+        return join_sentences(text, manual_steps.KUBERNETES_NOTES[0])
+    return join_sentences(text, manual_steps.PATRONI_NOTE)
 
 
 def _start_majority_step(machines: Machines) -> ManualStep:
@@ -306,7 +306,7 @@ def _start_majority_step(machines: Machines) -> ManualStep:
         "start",
         say("If a majority has its data, restore nothing"),
         say(
-            "If at least {count} members have data equal to the one that you keep, one "
+            "If at least {count} members have exactly the data that you keep, one "
             "cluster ID, and no note of damage, start only those. Then go to the last "
             "step, which shows how to bring back any other member. Otherwise keep all "
             "members off, and go on.",
@@ -326,7 +326,7 @@ def _restore(
     yield ManualStep(
         "start-restored",
         say("Start only {names}", names=onto),
-        sentences(say("Its settings must not have force-new-cluster."), clients),
+        join_sentences(say("Its settings must not have force-new-cluster."), clients),
         steps.start_scripts(machines, [onto]),
     )
     text = say(
@@ -375,4 +375,4 @@ def _restore_step(machines: Machines, onto: str, *, is_kubernetes: bool) -> Manu
     )
     title = say("Restore the data that you keep")
     script = Script(onto, "\n".join(lines))
-    return ManualStep("restore", title, sentences(*texts), (script,))
+    return ManualStep("restore", title, join_sentences(*texts), (script,))

@@ -69,7 +69,7 @@ class Machines:
     @property
     def has_scripts(self) -> bool:
         """Whether scripts may change the machines."""
-        return self.installer.has_scripts and self.source.application != OPENSHIFT
+        return not self.installer.reset_program and self.source.application != OPENSHIFT
 
     def add_endpoint(self, url: str) -> None:
         """Let it stand for a machine, unless it is a member's or is no endpoint."""

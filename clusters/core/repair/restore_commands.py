@@ -34,7 +34,7 @@ from clusters.core.repair.restore_targets import (
     INSTALLERS,
     RestoreTarget,
 )
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 
 _FIRST_WITH_V3_DEFAULT = Version(3, 4, 0)
 
@@ -210,7 +210,7 @@ class ManualRestore:
         )
         if not source.panel_url:
             first = say("Set ETCDPANEL_URL to the panel's address.")
-            description = say("{first} {then}", first=first, then=description)
+            description = join_sentences(first, description)
         names = self._voters or [self._installer.title]
         each = tuple(Script(name, text) for name in names)
         return ManualStep("download", say("Download the snapshot"), description, each)
@@ -259,8 +259,7 @@ class ManualRestore:
         if self._is_kubernetes:
             first = say("No Kubernetes API server may keep running, on any machine.")
             then = say("Then start the Kubernetes API servers that you stopped.")
-            stop = say("{first} {then}", first=first, then=stop)
-            start = say("{first} {then}", first=start, then=then)
+            stop, start = join_sentences(first, stop), join_sentences(start, then)
         yield ManualStep(
             "stop",
             say("Stop all members"),

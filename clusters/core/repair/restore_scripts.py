@@ -136,22 +136,18 @@ def start_script(installer: Installer, *, enable: bool) -> str:
     return subshell(*lines) if lines else ""
 
 
-def certificate_lines(installer: Installer, url: str) -> list[str]:
-    files = installer.client_files if url.startswith("https:") else ()
-    defaults = zip(_TLS_VARIABLES, files, strict=False)
-    return [f'export {name}="${{{name}:-{file}}}"' for name, file in defaults]
-
-
 def verify_script(installer: Installer, url: str, cluster_id: int, *, v2: bool) -> str:
     """Wait for a quorum, and check that the member belongs to the restored cluster.
 
     `v2` means that etcdctl defaults to the v2 API. The operator's own variables take
     precedence over the installer's certificates.
     """
+    files = installer.client_files if url.startswith("https:") else ()
+    defaults = zip(_TLS_VARIABLES, files, strict=False)
     return subshell(
         *(["export ETCDCTL_API=3"] if v2 else []),
         f"export ETCDCTL_ENDPOINTS={quote(url)}",
-        *certificate_lines(installer, url),
+        *(f'export {name}="${{{name}:-{file}}}"' for name, file in defaults),
         "tries=0",
         "until etcdctl endpoint health; do",
         "  tries=$((tries + 1))",

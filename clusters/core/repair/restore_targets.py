@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Self
 
 from clusters.core.errors import Problem, SpecError
-from clusters.core.external.installers import AUTOBASE, K3S, KUBEADM, KUBESPRAY, RKE2
+from clusters.core.external.installers import AUTOBASE, KUBEADM, KUBESPRAY
 from clusters.core.text import NOTHING, Text, say
 
 OTHER, TALOS = "other", "talos"
@@ -52,11 +52,6 @@ class Installer:
     @property
     def runs_pod(self) -> bool:
         return self.is_static_pod or self.reset_program == "rke2"
-
-    @property
-    def has_scripts(self) -> bool:
-        """Whether the scripts that change a machine have been run on it."""
-        return not self.reset_program
 
     @property
     def enable(self) -> tuple[str, ...]:
@@ -136,14 +131,12 @@ INSTALLERS = {
         data_dir="/var/lib/rancher/k3s/server/db/etcd",
         reset_program="k3s",
         unit="k3s",
-        client_files=K3S.paths,
     ),
     "rke2": Installer(
         title="RKE2",
         data_dir="/var/lib/rancher/rke2/server/db/etcd",
         reset_program="rke2",
         unit="rke2-server",
-        client_files=RKE2.paths,
     ),
     TALOS: Installer(title="Talos", reset_program=TALOS),
 }

@@ -12,7 +12,6 @@ from django.utils import timezone
 from clusters.backups.destination_errors import MISSING, is_damage
 from clusters.backups.encryption import KeyMatch
 from clusters.backups.repairable_destination import RepairableDestination
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import Segment
 from clusters.core.backups.drill import FaultyFile, FileFault
 from clusters.core.backups.faulty_files import describe_untested, faulty_files_error
@@ -20,7 +19,7 @@ from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_window import RestoreWindow
 from clusters.core.errors import BackendError
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 from clusters.engine.backups.destination_client import create_client
 from clusters.engine.backups.key_sync import read_key_backup
 from clusters.models import (

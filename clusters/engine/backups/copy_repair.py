@@ -15,12 +15,11 @@ from clusters.backups.change_log import DamagedSegmentError
 from clusters.backups.checksum import ChecksumError, verify_checksum
 from clusters.backups.panel_archive import read_chunks
 from clusters.backups.repairable_destination import RepairableDestination
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.panel_archives import parse_archives
 from clusters.core.errors import BackendError
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 from clusters.disk import translate_os_errors
 from clusters.engine import epochs
 from clusters.engine.backups.copier import read_back

@@ -9,7 +9,6 @@ from dataclasses import replace
 
 from clusters.backups.encryption import KeyMatch
 from clusters.backups.repairable_destination import RepairableDestination
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.faulty_files import advise_passphrase
 from clusters.core.backups.key_file import (
     KEY_FILE,
@@ -18,7 +17,7 @@ from clusters.core.backups.key_file import (
     key_file_error,
 )
 from clusters.core.errors import BackendError
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 from clusters.engine import epochs
 from clusters.models import Place
 from clusters.models.key_files import (

@@ -8,14 +8,13 @@ from typing import Any
 
 from clusters.backups.database_file import StageProgress, analyze_database
 from clusters.backups.private_copy import PrivateCopy
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.analysis.results import AnalysisResult, Gap
 from clusters.core.diagnose.observation import Comparison, Observation
 from clusters.core.errors import PanelError, Unavailable
 from clusters.core.etcd.access import MemberAccess
 from clusters.core.external.survey import EndpointAnswer
 from clusters.core.keyspace.errors import NO_QUORUM, PERMISSION_DENIED
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.engine.analysis.calls import call_all
 from clusters.engine.analysis.sample import CALL_SECONDS, DATABASE_FULL, take_sample
 from clusters.engine.diagnose.comparison import compare_members

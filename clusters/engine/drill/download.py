@@ -14,11 +14,10 @@ from clusters.backups.change_log import ChangeLogFolder
 from clusters.backups.checksum import ChecksumError, verify_checksum
 from clusters.backups.destination_errors import MISSING
 from clusters.backups.downloads import Observer, download_file, download_snapshot
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import Segment
 from clusters.core.backups.drill import DRILL, GAP, FaultyFile, FileFault
 from clusters.core.errors import BackendError
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 from clusters.drivers.restore_support import restore_stopped_error
 from clusters.engine import shutdown
 from clusters.engine.backups.copy_inspection import (

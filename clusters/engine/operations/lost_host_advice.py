@@ -4,10 +4,9 @@ from datetime import timedelta
 
 from django.db.models import F
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.etcd.topology import quorum
 from clusters.core.spec import MemberSpec
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 from clusters.engine.steps.lost_hosts import find_unusable_hosts
 from clusters.models import Cluster, Operation
 from clusters.models.step import SKIPPED_FOR, get_skipped_removals

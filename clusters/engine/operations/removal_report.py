@@ -1,9 +1,8 @@
 """The result of a delete: what is gone, what was detached, and the final snapshot."""
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.plan import StepKind
 from clusters.core.provisioning.dependents import describe_stranded, format_names
-from clusters.core.text import NOTHING, Text, say, with_details
+from clusters.core.text import NOTHING, Text, join_sentences, say, with_details
 from clusters.models import Operation, StepRecord
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState, find_final_snapshot

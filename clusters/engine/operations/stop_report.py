@@ -1,9 +1,8 @@
 """The result of stopping or starting a whole cluster."""
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.health.stopped import IS_STOPPED, describe_unreached
 from clusters.core.plan import StepKind
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.engine.operations.definition import get_planned_spec
 from clusters.models import Cluster, Operation
 from clusters.models.operation import OperationKind

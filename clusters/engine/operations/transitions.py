@@ -14,7 +14,6 @@ from django.db.models import F, Q
 from django.db.models.functions import Now
 
 from clusters.core import epochs
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.clone import describe_clone
 from clusters.core.backups.key_import import summarize_import
 from clusters.core.external.maintenance import describe_result
@@ -40,7 +39,7 @@ from clusters.core.plan.restore_rollback import plan_keep_restored
 from clusters.core.plan.turns import RolloutProgress
 from clusters.core.plan.upgrade import plan_commit_version, plan_keep_version
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.engine import wiring
 from clusters.engine.discovery import store_monitor, token_lifecycle
 from clusters.engine.health import full_check

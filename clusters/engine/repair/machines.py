@@ -11,7 +11,6 @@ from typing import BinaryIO
 from clusters.backups.data_copies import OpenCopy, open_archive, receive_database
 from clusters.backups.database_file import StageProgress
 from clusters.backups.private_copy import PrivateCopy
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.closing import Closing
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.repair import refusals
@@ -31,7 +30,7 @@ from clusters.core.repair.restore_targets import (
 from clusters.core.repair.setting_edits import Changes, edit
 from clusters.core.repair.survey_scripts import Output, detect_script, survey_script
 from clusters.core.repair.unit_files import Files
-from clusters.core.text import NOTHING, Text, quote, say
+from clusters.core.text import NOTHING, Text, join_sentences, quote, say
 from clusters.engine.repair.shell import Shell
 
 _KUBESPRAY = "/etc/etcd.env"

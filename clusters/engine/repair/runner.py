@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TypeVar
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import BackendError, ConflictError, PanelError
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.members import ExternalMember
@@ -18,7 +17,7 @@ from clusters.core.repair.planner import Progress
 from clusters.core.repair.remote_scripts import format_cluster
 from clusters.core.repair.restore_targets import OTHER
 from clusters.core.repair.setting_edits import WITHOUT_FORCE, list_join_changes
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.engine.repair.endpoints import SeenCluster
 from clusters.engine.repair.machines import RemoteMachine
 from clusters.engine.repair.observer import Observer

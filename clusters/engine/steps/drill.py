@@ -10,7 +10,6 @@ from datetime import timedelta
 from django.utils import timezone
 
 from clusters.backups.replay import Replay
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.drill import DRILL, TAKES_SNAPSHOT
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.verification import verification_outcome
@@ -18,7 +17,7 @@ from clusters.core.clock import format_time
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 from clusters.disk import translate_os_errors
 from clusters.engine.backups.awaited_downloads import start_downloads
 from clusters.engine.backups.offline_snapshots import stream_as_snapshot

@@ -3,12 +3,11 @@
 from collections.abc import Mapping
 from dataclasses import replace
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.provisioning import dependents
 from clusters.core.provisioning.dependents import CONTAINERS_ATTACHED, Dependent
-from clusters.core.text import NOTHING, say
+from clusters.core.text import NOTHING, join_sentences, say
 from clusters.engine.hosts.dependents import find_dependents, list_removed_volumes
 from clusters.engine.job import Job
 from clusters.engine.steps import lost_hosts

@@ -47,6 +47,7 @@ def build_comparison(
         )
         for path in compared.databases
     )
+    apply_wal = _format_apply_wal(names.values()) if compared.can_apply_wal else ""
     return {
         "files": [
             {
@@ -73,7 +74,7 @@ def build_comparison(
             for newer, older, found in compared.list_pairs()
         ],
         "notes": [builder.text(note) for note in notes if note],
-        "apply_wal": _format_apply_wal(names.values()) if compared.commits else "",
+        "apply_wal": apply_wal,
         "options": list(map(describe, compared.list_options())),
     }
 

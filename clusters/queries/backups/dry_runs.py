@@ -4,7 +4,6 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import Problem
 from clusters.core.health.watermark import RevisionWatermark
@@ -17,7 +16,7 @@ from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import Plan
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Snapshot
 from clusters.models.operation import OperationKind

@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.choice import Choice, describe_choice
 from clusters.core.backups.choice_messages import several_histories_error
 from clusters.core.backups.rewind import (
@@ -20,7 +19,7 @@ from clusters.core.members import split
 from clusters.core.members.relocation import Relocation
 from clusters.core.members.relocation_validation import relocation_problems
 from clusters.core.members.split import Split
-from clusters.core.text import Text, say, say_count
+from clusters.core.text import Text, join_sentences, say, say_count
 from clusters.models import Cluster, Snapshot
 from clusters.queries.backups.replacement import RestoredData
 from clusters.queries.backups.restore_validation import in_place_problems

@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, cast
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.change_log import Segment
 from clusters.core.backups.choice import (
     Choice,
@@ -24,7 +23,7 @@ from clusters.core.backups.origin import describe_deleted_owner, describe_owner
 from clusters.core.backups.rewind import describe_leases
 from clusters.core.clock import format_time
 from clusters.core.errors import NotFoundError, Problem, SpecError, field_error
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 from clusters.models import Cluster, Installation, Snapshot
 from clusters.models.clock import database_now
 from clusters.models.history import load_history

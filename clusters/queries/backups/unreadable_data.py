@@ -5,14 +5,14 @@ from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from typing import NamedTuple
 
-from clusters.core.alerts.conditions import join_sentences, list_names
+from clusters.core.alerts.conditions import list_names
 from clusters.core.backups.change_log import Segment, get_etcd_id
 from clusters.core.backups.choice import Choice, list_newest
 from clusters.core.backups.history import History
 from clusters.core.backups.manifest import parse_key
 from clusters.core.clock import format_time
 from clusters.core.errors import Problem, advisory_problem
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.models import ChangeSegment, Place, Snapshot
 from clusters.models.history import load_history
 

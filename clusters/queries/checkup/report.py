@@ -4,7 +4,6 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from clusters.core.advice.evidence import Evidence
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.checkup.results import ItemCode
 from clusters.core.checkup.rules import RULES, Checkup, run_checkup
 from clusters.core.cluster_finding import (
@@ -13,7 +12,7 @@ from clusters.core.cluster_finding import (
 )
 from clusters.core.errors import NotFoundError
 from clusters.core.health.stopped import IS_STOPPED
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.models import CheckupDismissal, CheckupEvidence
 from clusters.models.stopped import is_stopped
 from clusters.queries.advice.isolation import NOT_JUDGED, isolated

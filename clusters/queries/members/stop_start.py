@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import Problem, advisory_problem, field_problem
 from clusters.core.etcd.topology import quorum
 from clusters.core.health import stopped
@@ -16,7 +15,7 @@ from clusters.core.members.validation import (
     starting_problems,
 )
 from clusters.core.spec import ClusterSpec, MemberSpec
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 from clusters.models.stopped import has_expired_ca, runs_outside_panel
 from clusters.queries.members.change_requests import ChangeContext
 

@@ -3,7 +3,6 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import Problem, advisory_problem
 from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS, auto_compacts
 from clusters.core.etcd.options import other_flag_warnings
@@ -20,7 +19,7 @@ from clusters.core.migration.options import (
 )
 from clusters.core.reconfiguration.options import QUOTA, Options
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 from clusters.models import CheckupEvidence, Cluster, ClusterMigration
 from clusters.models.migrated_settings import DifferentSetting, compare_settings
 from clusters.models.operation import Operation, OperationKind, Via

@@ -5,7 +5,6 @@ from dataclasses import replace
 
 from django.db.models import Q
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.auth.restore import restart_clients_warning
 from clusters.core.backups.key_counts import emptying_warnings
 from clusters.core.errors import Problem
@@ -15,7 +14,7 @@ from clusters.core.migration import rules
 from clusters.core.provisioning.placement import new_client_port_problems
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 from clusters.models import (
     CheckupEvidence,
     Cluster,

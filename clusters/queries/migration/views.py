@@ -6,7 +6,6 @@ from datetime import datetime
 
 from django.db.models import Q
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import NotFoundError, Problem, advisory_problem
 from clusters.core.health.trend import read_trend, write_rate
@@ -24,7 +23,7 @@ from clusters.core.migration.results import (
 )
 from clusters.core.migration.rules import UNCOPIED
 from clusters.core.plan import StepKind
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.models import Cluster, ClusterMigration, Snapshot
 from clusters.models.late_writes import find_replaced
 from clusters.models.restores import read_cut_over_result

@@ -10,7 +10,6 @@ from django.db.models import OuterRef, Prefetch, Q, QuerySet, Subquery
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.backups.retention import SAFETY_SECONDS
 from clusters.core.cluster_finding import Severity
 from clusters.core.errors import Problem
@@ -37,7 +36,7 @@ from clusters.core.recommendations.action import (
 from clusters.core.recommendations.cluster import needs_action, recommend_action
 from clusters.core.recommendations.requests import describe_action, describe_fallback
 from clusters.core.spec import BY_REGISTRY, Role
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.models import Cluster, Host, Member, Operation, Snapshot
 from clusters.models.history import load_history
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationState

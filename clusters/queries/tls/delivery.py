@@ -2,10 +2,10 @@
 
 from collections.abc import Iterator
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.errors import Problem, advisory_problem
 from clusters.core.health import unknown_cas
 from clusters.core.plan import Plan, StepKind
+from clusters.core.text import join_sentences
 from clusters.models import Cluster, TlsDelivery
 
 

@@ -7,10 +7,9 @@ from string import Formatter
 import pytest
 
 from clusters import core
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.diagnose.redaction import Redactor
 from clusters.core.diagnose.wording import without_panel
-from clusters.core.text import NOTHING, say
+from clusters.core.text import NOTHING, join_sentences, say
 
 pytestmark = pytest.mark.quick
 

@@ -1,6 +1,6 @@
 """The sentences that accompany several snippets."""
 
-from clusters.core.text import NOTHING, Text, say, sentences
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.core.tls.snippets.target import Target
 
 _GATEWAY = say(
@@ -31,7 +31,7 @@ def library_advice(target: Target) -> Text:
     """Return the help for a program that uses a gRPC library."""
     if not target.needs_password:
         return NOTHING
-    return sentences(variables_advice(target), _PREFER_CERTIFICATES)
+    return join_sentences(variables_advice(target), _PREFER_CERTIFICATES)
 
 
 def gateway_advice(target: Target) -> Text:

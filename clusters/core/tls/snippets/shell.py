@@ -6,7 +6,7 @@ They have no comments, which an interactive zsh would run as commands.
 import base64
 import json
 
-from clusters.core.text import NOTHING, say, sentences
+from clusters.core.text import NOTHING, join_sentences, say
 from clusters.core.tls.client_files import (
     CA_FILE,
     CERTIFICATE_FILE,
@@ -45,7 +45,7 @@ def etcdctl_snippet(target: Target) -> Snippet:
     # Joined by && so that a password prompt does not read the next line as its input.
     text = " &&\n".join(_BREAK.join([*parts, call]) for call in calls)
     login = variables_advice(target) if target.needs_password else NOTHING
-    advice = sentences(login, _INSTALL_ETCDCTL)
+    advice = join_sentences(login, _INSTALL_ETCDCTL)
     return Snippet(key="etcdctl", title="etcdctl", text=text, help=advice)
 
 
@@ -68,7 +68,7 @@ def curl_snippet(target: Target) -> Snippet:
         key="curl",
         title="curl",
         text=f"{choice}\n" + " &&\n".join(commands),
-        help=sentences(*advice, _BASE64),
+        help=join_sentences(*advice, _BASE64),
         uses_gateway=True,
     )
 

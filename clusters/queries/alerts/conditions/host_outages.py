@@ -5,20 +5,14 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from clusters.core.alerts.conditions import (
-    Absence,
-    AlertKey,
-    Condition,
-    join_sentences,
-    list_names,
-)
+from clusters.core.alerts.conditions import Absence, AlertKey, Condition, list_names
 from clusters.core.alerts.rules import RuleName, Severity
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.reachability import HOST_UNREACHABLE, PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState
 from clusters.core.observed import HostFacts
 from clusters.core.spec import HostKind
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 from clusters.models import Host, Observation
 from clusters.queries.alerts.conditions.context import Context, host_scope
 from clusters.queries.alerts.conditions.next_steps import fallback_command

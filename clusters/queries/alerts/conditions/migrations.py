@@ -4,14 +4,14 @@ from dataclasses import replace
 
 from django.db.models import QuerySet
 
-from clusters.core.alerts.conditions import join_sentences, list_names
+from clusters.core.alerts.conditions import list_names
 from clusters.core.alerts.rules import RuleName
 from clusters.core.migration.late_writes import (
     COPY_UNLISTED,
     RecordedWrite,
     history_replaced_error,
 )
-from clusters.core.text import NOTHING, Text, say, with_details
+from clusters.core.text import NOTHING, Text, join_sentences, say, with_details
 from clusters.models import ClusterMigration
 from clusters.models.compiled import compiled_once
 from clusters.models.late_writes import find_replaced, load_writes

@@ -5,7 +5,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 
-from clusters.core.alerts.conditions import join_sentences
 from clusters.core.health.host_verdict import judge_host
 from clusters.core.recommendations.action import (
     OVERRIDING_ACTIONS,
@@ -13,7 +12,7 @@ from clusters.core.recommendations.action import (
     RecommendedAction,
 )
 from clusters.core.recommendations.requests import describe_action
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.queries.alerts.conditions.context import Context
 from clusters.queries.alerts.conditions.observed import ObservedCluster
 from clusters.queries.recommendations.next_steps import find_next_steps

@@ -4,10 +4,10 @@ from datetime import datetime
 
 from django.db.models import Exists, OuterRef, Q, QuerySet
 
-from clusters.core.alerts.conditions import Absence, Condition, join_sentences
+from clusters.core.alerts.conditions import Absence, Condition
 from clusters.core.alerts.rules import RuleName
 from clusters.core.health.status import ClusterState
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 from clusters.models import Cluster, Operation, RolloutTurn
 from clusters.models.compiled import compiled_once
 from clusters.models.operation import (

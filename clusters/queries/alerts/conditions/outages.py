@@ -3,19 +3,13 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from clusters.core.alerts.conditions import (
-    Absence,
-    AlertKey,
-    Condition,
-    join_sentences,
-    list_names,
-)
+from clusters.core.alerts.conditions import Absence, AlertKey, Condition, list_names
 from clusters.core.alerts.rules import RuleName
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.health.stopped import IS_STOPPED
-from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 from clusters.models.observation import STALE_AFTER
 from clusters.queries.advice.isolation import isolated
 from clusters.queries.advice.space import judge_spaces, load_space_facts

@@ -11,13 +11,13 @@ from clusters.core.advice.forecast import forecast_space
 from clusters.core.advice.host_disks import judge_disk
 from clusters.core.advice.space import judge_space
 from clusters.core.advice.space_facts import SpaceFacts
-from clusters.core.alerts.conditions import Absence, AlertKey, Condition, join_sentences
+from clusters.core.alerts.conditions import Absence, AlertKey, Condition
 from clusters.core.alerts.lifecycle import MAX_FLAPPING_SECONDS
 from clusters.core.alerts.rules import RuleName, Severity
 from clusters.core.cluster_finding import Finding
 from clusters.core.health.growth import Growth
 from clusters.core.health.space import CRITICAL_SHARE
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.models import Cluster
 from clusters.queries.advice.host_disks import load_disks
 from clusters.queries.advice.isolation import isolated
