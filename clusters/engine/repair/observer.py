@@ -108,10 +108,10 @@ class Observer(Closing):
         for name, machine in self.machines.items():
             cluster, key = self._locate(machine)
             member = cluster and cluster.get_member(key)
-            # A learner has only what its cluster has sent it.
-            is_current = (
-                cluster and member and (member.is_learner or key in cluster.serving)
-            )
+            # A running learner has only what its cluster has sent it.
+            runs = machine.seen.runs and not machine.seen.is_restarting
+            is_learning = member and member.is_learner and runs
+            is_current = cluster and member and (is_learning or key in cluster.serving)
             if machine.seen["has_data"] and not is_current:
                 copy, is_new = machine.read_data(self._progress)
                 if not (copy.data.is_stub and copy.data.is_readable):

@@ -11,7 +11,7 @@ import pytest
 
 from tests import dependencies
 from tests.diagnose import run_diagnose
-from tests.external_etcd import running_etcd
+from tests.external_etcd import ExternalEtcd, running_etcd
 from tests.up.panels import until
 
 pytestmark = [pytest.mark.guarantee, pytest.mark.real]
@@ -106,3 +106,28 @@ def test_it_refuses_what_it_cannot_save_and_reports_what_it_cannot_read(tmp_path
     shutil.rmtree(m3 / "member/wal")
     found = compare(m2, m3, "--apply-wal", out, code=5, dirs=dirs)
     assert [one["is_complete"] for one in found["files"]] == [True, False]
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.6"])
+def test_a_learners_wal_that_etcd_cannot_apply_is_an_unknown_loss(tmp_path, line):
+    flags = ["--backend-batch-interval=1h", "--strict-reconfig-check=false"]
+    with running_etcd(tmp_path / "etcd", 2, line, flags=flags) as etcd:
+        voter, learner = etcd.members
+        one = ExternalEtcd(line, [voter])
+        listed = one.etcdctl("member", "list").splitlines()
+        key = next(row for row in listed if learner.name in row).partition(",")[0]
+        one.etcdctl("member", "remove", key)
+        learner.kill()
+        shutil.rmtree(learner.folder / "data")
+        one.wait_healthy()
+        add = ("member", "add", learner.name, "--learner")
+        one.etcdctl(*add, f"--peer-urls={learner.peer_url}")
+        learner.flags.append("--initial-cluster-state=existing")
+        learner.start()
+        until(lambda: learner.url in one.etcdctl("member", "list"))
+        one.etcdctl("put", "/only-in-the-wal", "x")
+        wal = learner.folder / "data/member/wal"
+        until(lambda: b"/only-in-the-wal" in next(wal.glob("*.wal")).read_bytes())
+    data, out = learner.folder / "data", tmp_path / "out"
+    found = compare(data, "--apply-wal", out, code=5, dirs=dependencies.etcd_dir(line))
+    assert found["options"][0]["loss"].startswith("Loses an unknown number of keys")

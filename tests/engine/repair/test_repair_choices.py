@@ -118,6 +118,34 @@ def test_a_second_cluster_fails_the_check_and_each_choice_states_its_loss(operat
     assert_well_after_reboots(operator)
 
 
+@pytest.mark.parametrize(("installer", "line"), [("debian", "3.6")])
+def test_a_stopped_learner_is_read_before_it_is_started(operator):
+    m1, _, m3 = operator.etcd.members
+    etcdctl = operator.at(m1).etcdctl
+    operator.write("/a/", 2)
+    m3.machine.run("systemctl stop etcd")
+    wipe(m3)
+    (row,) = (one for one in etcdctl("member", "list").splitlines() if " m3," in one)
+
+    def succeeds(*arguments):  # etcd refuses changes until its peers are stable
+        return m1.machine.succeeds(
+            f"etcdctl --endpoints={m1.url} {' '.join(arguments)}"
+        )
+
+    until(lambda: succeeds("member remove", row.partition(",")[0]))
+    until(lambda: succeeds("member add m3 --learner", f"--peer-urls={m3.peer_url}"))
+    m3.machine.run("echo ETCD_INITIAL_CLUSTER_STATE=existing >>/etc/default/etcd")
+    start(m3)
+    until(lambda: m3.url in etcdctl("member", "list"))
+    m3.machine.run("systemctl stop etcd")
+    operator.write("/b/", 1, m1)
+    document, steps = read_plan(operator, [m3])
+    assert steps == "start m3, promote m3"
+    assert [one["keys"] for one in document["machines"]] == [2, 3, 3]
+    operator.repair([m3])
+    operator.assert_nothing_lost()
+
+
 @pytest.mark.parametrize(("installer", "line"), [("debian", "3.4")])
 def test_former_members_are_no_voters_and_a_returning_one_is_no_quorum(operator):
     members = m1, m2, m3 = operator.etcd.members
