@@ -40,7 +40,7 @@ def edit(setup: Setup, files: Files, changes: Changes) -> dict[str, str] | None:
     texts = {path: new for path, new in texts.items() if new != files.texts.get(path)}
     edited = replace(files, asked={*files.asked}, texts=files.texts | texts)
     if setup.unit:
-        result = setups.read_service(setup.unit.facts, edited)
+        result = setups.read_service(setup.unit.properties, edited)
         if any(map(setup.unit.may_generate, texts)):
             return None
     else:

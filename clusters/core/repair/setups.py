@@ -77,11 +77,11 @@ def parse_document(text: str | None) -> dict[str, Any] | None:
     return None
 
 
-def read_service(facts: Mapping[str, str], files: Files) -> Setup:
-    unit = Unit(facts, files)
+def read_service(properties: Mapping[str, str], files: Files) -> Setup:
+    unit = Unit(properties, files)
     variables = unit.read_environment()
     folder = unit.get("WorkingDirectory").removeprefix("-").replace("~", UNKNOWN)
-    trace = CommandTrace(variables, folder or "/", files, facts["Hostname"])
+    trace = CommandTrace(variables, folder or "/", files, properties["Hostname"])
     trace.follow(unit.read_command(variables))
     setup = Setup(
         source=unit.path, unit=unit, program=trace.program, scripts=trace.scripts

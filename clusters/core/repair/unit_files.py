@@ -67,11 +67,11 @@ class Directive(NamedTuple):
 class Unit:
     """A service as systemd would load it now.
 
-    `facts` has its properties and the manager's, and the machine's Hostname.
+    `properties` has its own, the manager's, and the machine's Hostname.
     """
 
-    def __init__(self, facts: Mapping[str, str], files: Files) -> None:
-        self.name, self.facts, self.files = facts["Id"], facts, files
+    def __init__(self, properties: Mapping[str, str], files: Files) -> None:
+        self.name, self.properties, self.files = properties["Id"], properties, files
         self.directives: dict[str, list[Directive]] = {}
         self.path, self.is_masked = "", False
         for path, text in self._find_files().items():
@@ -111,7 +111,9 @@ class Unit:
     def read_environment(self) -> dict[str, str]:
         """Return the variables. Of their sources, each overrides those before it."""
         # systemctl prints a value with special characters as $'…'.
-        manager = re.sub(r"\$'(\\.|[^'])*'", UNKNOWN, self.facts["ManagerEnvironment"])
+        manager = re.sub(
+            r"\$'(\\.|[^'])*'", UNKNOWN, self.properties["ManagerEnvironment"]
+        )
         unknown = (*_PROVIDED, *self.list_words("PassEnvironment"))
         words = [*manager.split(), *(f"{name}={UNKNOWN}" for name in unknown)]
         if folders := self.list_words("StateDirectory"):
@@ -143,7 +145,7 @@ class Unit:
     def _find_files(self) -> dict[str, str]:
         """Return the unit's file, also behind a mask, and then its drop-ins."""
         names = dict.fromkeys((self.name, re.sub("@.*", "@.service", self.name)))
-        folders = self.facts["UnitPath"].split()
+        folders = self.properties["UnitPath"].split()
         units = [f"{folder}/{name}" for name in names for folder in folders]
         drop_ins = [
             f"{folder}/{name}.d/*.conf"
@@ -151,7 +153,9 @@ class Unit:
             for folder in folders
             for name in group
         ]
-        drop_ins += self.facts["DropInPaths"].split()  # also of aliases and prefixes
+        drop_ins += self.properties[
+            "DropInPaths"
+        ].split()  # also of aliases and prefixes
         self.files.match(*units, *drop_ins)  # fetch them at once
         found = self.files.match(*units)
         self.is_masked = next(iter(found.values()), None) == ""
@@ -163,11 +167,11 @@ class Unit:
         return {path: self.files.texts[path] for path in paths if self.path}
 
     def _expand_specifiers(self, text: str) -> str:
-        stem, host = self.name.removesuffix(".service"), self.facts["Hostname"]
+        stem, host = self.name.removesuffix(".service"), self.properties["Hostname"]
         prefix, _, instance = stem.partition("@")
         own = {"n": self.name, "N": stem, "p": prefix, "i": instance, "H": host}
         own |= {"I": instance.replace("-", "/"), "l": host.partition(".")[0]}
-        own["m"] = self.facts["MachineID"]
+        own["m"] = self.properties["MachineID"]
         return _substitute("%([A-Za-z%])", _SPECIFIERS | own, text, UNKNOWN)
 
 

@@ -36,7 +36,7 @@ class Command(StandaloneCommand):
     examples = (
         "--endpoints 192.0.2.1:2379 --cluster --ssh m3=192.0.2.3",
         "--cluster --ssh m1=192.0.2.1 --lost m2 --lost m3 --dry-run",
-        "--cluster --local m1 --shell 'm2=tsh ssh root@node2' --lost m3",
+        "--cluster --local m1 --shell 'm2=tsh ssh node2' --lost m3",
     )
 
     def add_arguments(self, parser: CommandParser) -> None:

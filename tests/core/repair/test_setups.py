@@ -29,12 +29,12 @@ CLUSTER = "m1=http://192.0.2.1:2380,8e9e=http://[2001:db8::2]:2380"
 
 def read(texts, unit="etcd.service"):
     files = Files(lambda _: {}, texts={ETCD: BINARY, **texts})
-    facts = {
+    properties = {
         "Id": unit,
         "UnitPath": "/etc/systemd/system /usr/lib/systemd/system",
         "Hostname": "m1",
     } | dict.fromkeys(("DropInPaths", "ManagerEnvironment", "MachineID"), "")
-    return read_service(facts, files), files
+    return read_service(properties, files), files
 
 
 def read_lines(*lines, **texts):
