@@ -311,15 +311,26 @@ class StepPlanner:
         data, kept, comparison = machine.data, self.kept.data, self.facts.comparison
         if data is None or comparison.covers(kept, data):
             return True
+        if self._is_unread_learner(machine):
+            return comparison.contains(kept, data) or comparison.is_behind(kept, data)
         return data.is_complete and comparison.is_behind(kept, data)
+
+    def _is_unread_learner(self, machine: MachineFacts) -> bool:
+        """etcd cannot apply a learner's WAL, whose entries all came from a leader."""
+        data = machine.data
+        return (
+            bool(data and data.is_readable and data.unread)
+            and machine in self._in_cluster
+            and self._members[machine.member_id].is_learner
+            and any(one.state is State.SERVES for one in self._in_cluster)
+        )
 
     def _needs_copy(self, machine: MachineFacts) -> bool:
         """The leader will overwrite its data, which may have the only copy of a key."""
         data, comparison = machine.data, self.facts.comparison
         has_copy = any(path.endswith(f"/{machine.copy_name}") for path in machine.old)
-        return bool(
-            data and comparison.may_be_only_copy(self.kept.data, data) and not has_copy
-        )
+        is_doubtful = data and comparison.may_be_only_copy(self.kept.data, data)
+        return bool(is_doubtful or self._is_unread_learner(machine)) and not has_copy
 
     def _serves_kept_data(self, machine: MachineFacts) -> bool:
         data, are_equal = machine.data, self.facts.comparison.are_equal

@@ -155,6 +155,18 @@ def test_what_may_be_the_only_copy_is_kept_from_the_leader(stopped, compared, st
         assert "Free space on that disk" in refuse(plan_repair, full, Choices())
 
 
+def test_a_crashed_learner_is_copied_and_started_without_consent():
+    facts = broken(stopped="3").look(ALL)[0]
+    own = facts.machines[2].data
+    facts = change(facts, "m3", data=replace(own, unread=1))
+    with pytest.raises(UndecidedError):
+        plan_repair(facts, Choices())
+    members = tuple(replace(m, is_learner=m.id == own.member_id) for m in own.members)
+    for one in facts.machines:
+        facts = change(facts, one.name, data=replace(one.data, members=members))
+    assert list_steps(plan_repair(facts, Choices())) == "copy m3, start m3, promote m3"
+
+
 def test_an_empty_cluster_on_a_new_machine_hides_no_member_of_a_snapshot():
     world = broken(wiped="123")
     world.files["0.db"] = broken().machines["m1"].disk
