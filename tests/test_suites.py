@@ -22,7 +22,7 @@ from tests.tiers import (
 
 pytestmark = pytest.mark.quick
 
-MAX_CORE_TESTS = 40
+MAX_CORE_TESTS = 42
 WITHOUT_REAL_DRIVER = {HostKind.MEMORY, HostKind.EXTERNAL}
 
 

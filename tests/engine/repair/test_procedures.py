@@ -11,7 +11,6 @@ from clusters.queries.backups.restore_commands import step_views
 from tests import dependencies, external_repair
 from tests.clients.installed_etcd import Member
 from tests.clients.repair_by_hand import ByHand
-from tests.core.repair.test_procedures import list_all_steps
 from tests.core.repair.test_restore_commands import SOURCE
 from tests.engine.external.backups import read_keys
 from tests.engine.repair.repair_runs import Operator, kill, start, wipe
@@ -20,7 +19,6 @@ from tests.external_repair import assert_three_voters, programs, survey
 from tests.machines.private import start_machines
 from tests.manifests import manifest
 from tests.offline import REPOSITORY
-from tests.shellcheck import check_script
 
 pytestmark = [pytest.mark.real, pytest.mark.guarantee]
 # The database then lacks the last writes after a crash.
@@ -235,9 +233,3 @@ def test_a_backup_is_restored_onto_one_member_and_can_be_undone(tmp_path, line):
             hand.run("undo", member)
         external_repair.start(etcd, *etcd.members)
         assert read_keys(etcd) == later
-
-
-@pytest.mark.parametrize("installer", INSTALLERS)
-def test_shellcheck_accepts_every_script(installer):
-    for text in {s.text for step in list_all_steps(installer) for s in step.scripts}:
-        check_script(text)
