@@ -23,6 +23,10 @@ from clusters.core.observed import NO_LEADER, MemberReport
 from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 
 LEARNERS_ONLY = "learners_only"
+SPLIT_OFF = say(
+    "The members follow different leaders and have different member lists, as after "
+    "force-new-cluster. Do not reconnect them before you have compared their data."
+)
 KEEP_LEFT_OUT_OFF = say(
     "If it was removed, or left out of a restore, keep its etcd off: with its old "
     "data, it could form a second cluster."
@@ -85,8 +89,18 @@ class ExternalCheckResult:
         """The answers of other clusters that may run on this one's machines.
 
         Connecting refuses the endpoints of two clusters, so afterwards that is any.
+        One that force-new-cluster has split off keeps the ID.
         """
-        return [a for a in self.foreign if self.name or self._shares_members(a)]
+        foreign = [a for a in self.foreign if self.name or self._shares_members(a)]
+        return foreign or list(filter(self._has_split_off, self.answers))
+
+    def _has_split_off(self, answer: EndpointAnswer) -> bool:
+        """Whether it serves under its own leader, and does not list another one."""
+        own, listed = answer.report, {one.id for one in answer.report.members}
+        leaders = {one.leader_id for one in self.reports.values() if one.serves}
+        is_member = own.member_id in listed and own.cluster_id == self.known_id
+        has_leader = own.serves and own.leader_id in listed
+        return is_member and has_leader and bool(leaders - listed - {0})
 
     def _shares_members(self, foreign: EndpointAnswer) -> bool:
         own = {m.id: m for r in self.reports.values() for m in r.members}.values()
@@ -296,7 +310,9 @@ def _endpoint_issues(found: ExternalCheckResult) -> Iterator[HealthIssue]:
     if foreign := found.split:
         yield HealthIssue(
             code=IssueCode.FOREIGN_PROCESS,
-            what=diagnose_endpoint(foreign[0]).why,
+            what=diagnose_endpoint(foreign[0]).why
+            if foreign[0] in found.foreign
+            else SPLIT_OFF,
             do=say(
                 "If you restored this cluster, old and restored members now run side "
                 "by side, and both may accept writes: save both, then stop one side. "
