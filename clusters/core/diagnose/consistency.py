@@ -1,4 +1,4 @@
-"""Report the comparison of the members' revisions and hashes."""
+"""Report the comparison of the members' revisions, key counts and hashes."""
 
 import shlex
 from collections.abc import Iterator
@@ -35,10 +35,11 @@ def judge_consistency(seen: Observation) -> Iterator[Finding | NotChecked]:
     first = read_positions(seen.earlier.values())
     second = read_positions(seen.later.values())
     unequal = find_unequal(first, second)
-    if unequal or (found and found.names(DataComparison.OTHER)):
+    differs = unequal or len({*seen.key_counts.values()}) > 1
+    if differs or (found and found.names(DataComparison.OTHER)):
         yield _difference(seen, unequal, found or Comparison())
     if found is None:
-        if not unequal:
+        if not differs:
             how = say("To compare the members' hashes, add --analyze.")
             reason = join_sentences(_describe_revisions(seen, first, second), how)
             yield NotChecked(_CODE, CONSISTENCY, reason)
@@ -86,6 +87,13 @@ def _difference(seen: Observation, unequal: Positions, found: Comparison) -> Fin
                 others=", ".join(found.names(DataComparison.SAME)),
             )
         )
+    if len({*seen.key_counts.values()}) > 1:
+        counts = sorted((names.get(k, k), n) for k, n in seen.key_counts.items())
+        text = say(
+            "At one revision, their numbers of keys are {names}.",
+            names=", ".join(f"{count} ({name})" for name, count in counts),
+        )
+        evidence.append(text)
     etcdctl = {
         name: f"etcdctl --endpoints={shlex.quote(url)}"
         for name, url in find_own_urls(seen.health.voters).items()

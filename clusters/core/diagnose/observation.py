@@ -32,7 +32,7 @@ from clusters.core.health.space_commands import space_commands
 from clusters.core.migration.options import read_options
 from clusters.core.observed import MemberReport
 from clusters.core.spec import ClusterSpec, unnamed_external_spec
-from clusters.core.text import NOTHING, Text
+from clusters.core.text import NOTHING, Text, say
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -62,6 +62,7 @@ class Observation:
     `earlier` and `later` are their reports, a second or more apart. The survey lacks
     the `blocked` answers, from client URLs of running members that cannot be reached.
     `leaderless` endpoints are silent, and their metrics report no leader.
+    `key_counts` are those of the voters at one revision, by member ID.
     """
 
     settings: ConnectionSettings
@@ -81,6 +82,7 @@ class Observation:
     slow_answers: SlowAnswers = field(default_factory=SlowAnswers)
     gateways: Mapping[str, Gateway] = field(default_factory=dict)
     comparison: Comparison | None = None
+    key_counts: Mapping[str, int] = field(default_factory=dict)
     not_checked: tuple[NotChecked, ...] = ()
 
     @cached_property
@@ -109,6 +111,15 @@ class Observation:
     def serving(self) -> Mapping[str, MemberReport]:
         """The members that serve reads and have reported their status, by ID."""
         return {k: r for k, r in self.survey.reports.items() if r.serves and r.version}
+
+    def describe_unused_password(self) -> Text:
+        """A call is made with the password only after etcd has refused it without."""
+        is_open = self.serving and not any(r.wants_login for r in self.serving.values())
+        text = say(
+            "etcd has answered without the password, which may be wrong. Either "
+            "authentication is off, or the client certificate was enough."
+        )
+        return text if self.settings.user and is_open else NOTHING
 
     @property
     def spec(self) -> ClusterSpec:

@@ -23,6 +23,7 @@ from clusters.core.metrics.series import Series
 from clusters.core.metrics.totals import cluster_value
 from clusters.core.text import Text, say
 from clusters.engine.checkup.endpoints import read_evidence
+from clusters.engine.diagnose.comparison import with_quick_comparison
 from clusters.engine.diagnose.endpoints import PATIENT_SECONDS, survey_endpoints
 from clusters.engine.diagnose.leases import with_leases
 from clusters.engine.diagnose.sampling import Sampler, find_leaderless
@@ -64,7 +65,10 @@ def observe_cluster(
     )
     sampler = Sampler(seen, seconds)
     seen = _with_leases(_with_evidence(seen, seconds), seconds)
-    return _without_blocked_urls(_with_metrics(sampler.finish(seen), sampler))
+    seen = _without_blocked_urls(_with_metrics(sampler.finish(seen), sampler))
+    if reason := seen.describe_unused_password():
+        seen = _with_gap(seen, "password", say("Password"), reason)
+    return with_quick_comparison(seen)
 
 
 def list_serving(seen: Observation) -> list[MemberAccess]:

@@ -201,7 +201,9 @@ class Command(StandaloneCommand):
 
     def _plan(self, observer: "Observer", facts: Facts, choices: Choices) -> Plan:
         for cluster in observer.endpoints.clusters:
-            self._redactor.add_cluster(observer.endpoints.observe(cluster))
+            seen = observer.endpoints.observe(cluster)
+            self._redactor.add_cluster(seen)
+            self._note(filter(None, [seen.describe_unused_password()]))
         self._redactor.add("member", description.list_names(facts))
         machines = self._document["machines"] = output.build_machines(
             facts, self._builder

@@ -85,11 +85,8 @@ def test_a_healthy_default_cluster_exits_with_0(tmp_path):
             balanced = read_report(f"--endpoints={balancer.url}")
     assert (report["exit"], problems(report)) == (0, set())
     # etcd first measures round trips after five seconds.
-    assert gaps(report).keys() - {"slow_peer_link"} == {
-        "clients",
-        "trends",
-        "consistency",
-    }
+    assert gaps(report).keys() - {"slow_peer_link"} == {"clients", "trends"}
+    assert "Data consistency" in {*report["passed"]} & {*balanced["passed"]}
     assert {"Disk latency", "Elections", "Peer connections"} <= {*report["passed"]}
     assert [member["serves"] for member in one["members"]] == [True, False, False]
     assert "node-2, node-3" in gaps(one)["members"]

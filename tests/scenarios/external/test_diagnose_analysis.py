@@ -246,7 +246,7 @@ def test_a_member_that_serves_a_wrong_value_is_named_and_rebuilt(tmp_path, line)
         wrong.start()
         etcd.wait_healthy()
         assert "evil" in etcdctl(line, [wrong.url], None, "get", KEY).stdout
-        assert "--analyze" in gaps(diagnose(etcd))["consistency"]
+        assert "differs" in diagnose(etcd)["found"]
         (undecided,) = diagnose(etcd, "--analyze")["repairs"]
         assert undecided["steps"][-1]["name"] == "decide"
         named = ("--member=node-3", f"--data-dir={wrong.folder}/data")
@@ -269,3 +269,15 @@ def test_comparing_the_members_needs_the_root_role(tmp_path, line):
         assert "Data consistency" in diagnose(etcd, "--analyze")["passed"]
         report = diagnose(etcd, "--analyze", "--user=app:planted")
     assert "root role" in gaps(report)["consistency"]
+
+
+def test_a_password_that_a_certificate_makes_needless_is_not_checked(tmp_path):
+    with running_etcd(tmp_path, 1, "3.7", tls=True) as etcd:
+        etcd.enable_auth()
+        assert "password" not in gaps(diagnose(etcd))
+        etcd.etcdctl("user", "add", "client", "--no-password")
+        etcd.etcdctl("user", "grant-role", "client", "root")
+        etcd.login["password"] = "wrong"
+        report = diagnose(etcd)
+    assert report["exit"] == 0
+    assert "without the password" in gaps(report)["password"]

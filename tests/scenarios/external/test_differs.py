@@ -22,6 +22,7 @@ from tests import dependencies
 from tests.diagnose import connection_flags, read_report, run_printed
 from tests.external_etcd import running_etcd
 from tests.external_repair import Operator
+from tests.ports import free_ports
 from tests.scenarios.changes import submit_and_wait
 from tests.scenarios.external.test_diagnose import follow_repair
 from tests.up.panels import until
@@ -48,7 +49,7 @@ def count_orders(etcd):
     return [a.etcdctl("get", "--prefix", "/orders/").count("/orders/") for a in alone]
 
 
-def outvote_the_only_copy(etcd):
+def outvote_the_only_copy(etcd, leases=ORDERS):
     """Restart two members without their data. The third keeps the orders.
 
     It rejoins unnoticed only if its last entry has the term that the new log has there.
@@ -56,7 +57,7 @@ def outvote_the_only_copy(etcd):
     *emptied, good = etcd.members
     put(good, "/orders/", ORDERS)
     with client_of(good) as client:
-        for _ in range(ORDERS):  # entries without a revision leave it behind
+        for _ in range(leases):  # entries without a revision leave it behind
             client.lease(3600)
     until(lambda: count_orders(etcd) == [ORDERS] * 3)
     term = read(good).raft_term
@@ -166,6 +167,48 @@ def test_diagnose_finds_it_although_its_logins_are_raft_entries(tmp_path):
         outvote_the_only_copy(etcd)
         etcd.enable_auth()
         assert "differs" in read_report(*connection_flags(etcd))["found"]
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.5", "3.7"])
+def test_diagnose_finds_other_keys_at_an_equal_revision(tmp_path, line):
+    with led_by_the_first(tmp_path, line) as etcd:
+        good = etcd.members[2]
+        for _ in range(3):
+            etcd.etcdctl("put", "/rewritten", "value")
+        outvote_the_only_copy(etcd, leases=0)
+        # Only members with the key write a revision when it is deleted.
+        for number in range(read(etcd.members[0]).revision - read(good).revision):
+            etcd.etcdctl("del", f"/orders/{number}")
+        report = read_report(*connection_flags(etcd))
+        assert len({member["revision"] for member in report["members"]}) == 1
+        assert (report["exit"], report["findings"][0]["code"]) == (5, "differs")
+        assert report["repairs"][0]["command"].count("--ssh") == 3
+
+        etcd.etcdctl("role", "add", "reader")
+        etcd.etcdctl("role", "grant-permission", "reader", "read", "", "--from-key")
+        etcd.etcdctl("user", "add", "app:planted")
+        etcd.etcdctl("user", "grant-role", "app", "reader")
+        etcd.enable_auth()
+        # This user may count, but not hash.
+        report = read_report(connection_flags(etcd)[0], "--user=app:planted")
+        (evidence,) = report["found"]["differs"]["evidence"]
+        assert "numbers of keys are 32 (node-1), 32 (node-2), " in evidence
+
+
+def test_diagnose_finds_a_member_that_force_new_cluster_has_split_off(tmp_path):
+    with running_etcd(tmp_path, 3, "3.6") as etcd:
+        alone, *others = etcd.members
+        alone.kill()
+        # Neither side can reach the other: this one listens elsewhere, and lists none.
+        moved = f"--listen-peer-urls=http://127.0.0.1:{free_ports(1)[0]}"
+        alone.flags += ["--force-new-cluster", moved]
+        alone.start()
+        for side in ([alone], others):
+            replace(etcd, members=side).wait_healthy()
+        report = read_report(*connection_flags(etcd))
+    assert (report["exit"], report["findings"][0]["code"]) == (5, "split_brain")
+    assert "healthy" not in report["summary"]
+    assert report["repairs"][0]["steps"][-1]["name"] == "decide"
 
 
 def restore(etcd, file, *flags):
