@@ -123,6 +123,7 @@ def test_the_option_that_gives_up_the_least_comes_first():
 def test_the_text_names_the_keys_that_would_be_lost():
     code, out, _ = diagnose(write("one", "a b c"), write("two", "a x"))
     text = " ".join(out.split())
+    assert text.startswith("FILE REVISION KEYS CLUSTER one ")
     assert "one and two have diverged. Keys only in one: 2. Only in two: 1." in text
     assert "To keep the data of one: - Loses 1 key (x)." in text
     assert code == 5

@@ -16,6 +16,7 @@ from clusters.core.external.member_health import NEVER_STARTED, CheckedMember
 from clusters.core.external.summary import (
     KEEP_LEFT_OUT_OFF,
     LEARNERS_ONLY,
+    SPLIT_OFF,
     ExternalCheckResult,
     is_silent,
 )
@@ -135,7 +136,9 @@ def _split_brain(facts: HealthFacts) -> Finding:
         code=SPLIT_BRAIN,
         severity=Severity.CRITICAL,
         text=say("The members have split into clusters with separate data."),
-        cause=say("Old members run after a restore, or one started without its data."),
+        cause=say("Old members run after a restore, or one started without its data.")
+        if facts.check.split[0] in facts.check.foreign
+        else SPLIT_OFF,
         evidence=tuple(
             say(
                 "{url}: cluster {id}, revision {revision}.",
@@ -152,12 +155,13 @@ def _split_brain(facts: HealthFacts) -> Finding:
 
 def _member_finding(member: CheckedMember, facts: HealthFacts) -> Finding:
     text = say("The member {name} is down or cut off.", name=member.name)
-    why, advice = member.diagnosis.why, [member.diagnosis.advice]
+    why, advice, last = member.diagnosis.why, [member.diagnosis.advice], SEE_STEPS
     if member.diagnosis.cause == SILENT:
         is_leaderless = member.url in facts.leaderless
         advice = explain_silence(facts.check, is_leaderless=is_leaderless)
     elif member.report and not member.report.leader_id:
         advice = [CHECK_PEERS, STALE_PEER_URL]
+        last = Remedy(text=say("Only if its network works, follow the steps below."))
     elif member.diagnosis.cause == NEVER_STARTED:
         advice += [_IF_IT_RUNS, CHECK_PEERS]
     elif member.diagnosis.cause == "endpoint_refused":
@@ -172,7 +176,7 @@ def _member_finding(member: CheckedMember, facts: HealthFacts) -> Finding:
         )
         advice.insert(0, only_copy)
     first = (Remedy(text=one) for one in advice if one)
-    return Finding(code=MEMBER_DOWN, text=text, cause=why, remedies=(*first, SEE_STEPS))
+    return Finding(code=MEMBER_DOWN, text=text, cause=why, remedies=(*first, last))
 
 
 def _issue_finding(issue: HealthIssue) -> Finding:

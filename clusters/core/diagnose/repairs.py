@@ -69,6 +69,11 @@ def with_repairs(report: Report, seen: Observation, options: RepairOptions) -> R
         RepairSource.from_survey(seen.survey, detect_application(seen.evidence)),
         connection=options.connection,
         damaged=_list_damaged(seen),
+        down=[member.id for member in find_down_members(seen.health_facts)],
+        left_out={
+            answer.url: ExternalMember(id="", name="", endpoint=answer.url)
+            for answer in find_unlisted(seen.health_facts)
+        },
     )
     target = options.target or RestoreTarget.parse(OTHER, "")
     # A serving member is named because its data is wrong. The leader's may be too.
@@ -114,13 +119,12 @@ def _repair_members(
     if not seen.survey.members:
         return
     machines = Machines(source, target)
-    urls = [answer.url for answer in find_unlisted(seen.health_facts)]
-    machines.members |= {u: ExternalMember(id="", name="", endpoint=u) for u in urls}
+    machines.members |= source.left_out
     names = {machines.find(one, machines.members) for one in members}
     if len(names) > 1:
         text = say("The cluster has a quorum: repair one member at a time.")
         raise field_error("member", "invalid", text)
-    urls = [url for url in urls if url in names or not names]
+    urls = [url for url in source.left_out if url in names or not names]
     # Their steps also replace a member that was added, but has not started.
     added = {member.id for member in source.members if urls and not member.name}
     for one in _list_incidents(seen, [machines.members[name].id for name in names]):

@@ -106,7 +106,11 @@ def warn_of_serving(name: str) -> Text:
 
 def _describe_outage(incident: Incident, down: Sequence[str]) -> Text:
     if (name := incident.member) and name not in down:
-        return say("{name} does not serve. Check its log and its network.", name=name)
+        return say(
+            "{name} runs, but does not serve. First check its network to the other "
+            "members, which is the likeliest cause, and its log.",
+            name=name,
+        )
     if down:
         return say(
             "The likeliest cure is to start etcd there again. Compare the data first, "

@@ -79,8 +79,8 @@ def describe_clients(*, is_kubernetes: bool) -> Text:
 
 
 def as_word(name: str) -> str:
-    """Return a name that is safe in a file's name."""
-    return re.sub(r"[^\w.-]|^[.-]", "_", name, flags=re.ASCII)
+    """Return a name that is safe in a file's name; of a URL, its host and port."""
+    return re.sub(r"[^\w.-]|^[.-]", "_", name.rpartition("://")[2], flags=re.ASCII)
 
 
 def digest(*inputs: object) -> str:

@@ -35,7 +35,7 @@ def replace_member(
     if not is_listed:
         machines.add_endpoint(wanted)
     name = machines.find(wanted, machines.members)
-    member, notes = machines.members[name], list(manual_steps.REPAIR_NOTES)
+    notes = list(manual_steps.REPAIR_NOTES)
     others = [one for one in machines.ranked() if one != name]
     if source.has_different_data and others:
         text = say(
@@ -46,10 +46,25 @@ def replace_member(
         notes.append(text)
     if not is_listed:
         notes.append(manual_steps.KEEP_OFF_NOTE)
-    is_rebuilt = member.id in source.answering and not member.is_learner
-    command = machines.format_repair_command([name], *[f"--member={name}"] * is_rebuilt)
     found = _list_member_steps(machines, name, others, is_listed=is_listed)
-    return Procedure(tuple(notes), tuple(found), command)
+    return Procedure(tuple(notes), tuple(found), _format_command(machines, name))
+
+
+def _format_command(machines: Machines, wanted: str) -> str:
+    """Return one command for the whole cluster. A cut-off member is not rebuilt."""
+    source = machines.source
+    rebuilt = [
+        name
+        for name, one in machines.voters.items()
+        if one.id in source.answering
+        and (one.id in source.damaged or (name == wanted and one.id not in source.down))
+    ]
+    names = (
+        name
+        for name, one in machines.members.items()
+        if name == wanted or one.id in source.down or not source.is_plain_outage
+    )
+    return machines.format_repair_command(names, *(f"--member={n}" for n in rebuilt))
 
 
 def _list_member_steps(
@@ -248,7 +263,7 @@ def restore_quorum(
         installer = machines.installer
         found += own_procedures.quorum_steps(installer, onto, ", ".join(others))
     flags = [f"--keep={keep}"] if machines.are_known and keep else []
-    command = machines.format_repair_command(machines.voters, *flags)
+    command = machines.format_repair_command(machines.members, *flags)
     return Procedure(tuple(notes), tuple(found), command)
 
 

@@ -26,6 +26,11 @@ _ASK_PEERS = '"${PEER_URLS:?}"'
 _URL = re.compile(r"https?://[\w.:\[\]%-]+/?", re.ASCII)
 
 
+def _list_hosts(member: ExternalMember) -> list[str]:
+    urls = " ".join(member.peer_urls) or member.endpoint
+    return [ipv6 or host for ipv6, host in _HOST.findall(urls)]
+
+
 class Machines:
     """The members by printable name; endpoints stand in for unknown voters."""
 
@@ -50,16 +55,11 @@ class Machines:
 
     def _match_endpoint(self, name: str) -> None:
         """A cluster that restarted empty has no client URL of a member that is down."""
-        hosts = self._list_hosts(name)
+        hosts = _list_hosts(self.members[name])
         urls = [url for url in self._list_spare() if urlsplit(url).hostname in hosts]
         if len(urls) == 1:
             member = replace(self.members[name], endpoint=urls[0])
             self.voters[name] = self.members[name] = member
-
-    def _list_hosts(self, name: str) -> list[str]:
-        member = self.members[name]
-        urls = " ".join(member.peer_urls) or member.endpoint
-        return [ipv6 or host for ipv6, host in _HOST.findall(urls)]
 
     def _list_spare(self) -> list[str]:
         """Return the endpoints that belong to no member."""
@@ -138,8 +138,7 @@ class Machines:
 
     def name_file(self, name: str) -> str:
         """Return a file name that no other member has."""
-        word = as_word(name.rpartition("://")[2])
-        taken = ["cluster", *(as_word(n.rpartition("://")[2]) for n in self.members)]
+        word, taken = as_word(name), ["cluster", *map(as_word, self.members)]
         return word if taken.count(word) == 1 else f"{word}-{digest(name)}"
 
     def format_name(self, name: str) -> str:
@@ -191,11 +190,19 @@ class Machines:
         return f"etcdpanel {command} {self.source.connection} {words}".rstrip()
 
     def format_repair_command(self, names: Iterable[str], *flags: str) -> str:
-        """Return `etcdpanel repair` for these machines; "" if it cannot change them."""
-        words = []
-        for name in names:
-            host = next(iter(self._list_hosts(name)), "DESTINATION")
-            words += ["--ssh", f"{name}={host}" if self.members[name].name else host]
+        """Return `etcdpanel repair` for these machines and for those left out.
+
+        It is "" if it cannot change them.
+        """
+        left_out = self.source.left_out
+        members = {n: self.members[n] for n in names if n not in left_out}
+        members.update(left_out)
+        hosts = {n: [*_list_hosts(m), "DESTINATION"][0] for n, m in members.items()}
+        named = {f"{n}={hosts[n]}": hosts[n] for n in members if members[n].name}
+        # A member that has not started is on the machine of one that was left out.
+        rest = (hosts[n] for n, m in members.items() if not (m.id and left_out))
+        routes = [*named, *(host for host in rest if host not in named.values())]
+        words = [word for route in dict.fromkeys(routes) for word in ("--ssh", route)]
         return self.format_command("repair", *words, *flags) if self.has_scripts else ""
 
     def format_steps_command(self, keep: str = "") -> str:

@@ -36,6 +36,21 @@ class RepairSource:
     is_full: bool = False
     # The IDs of members that last ran with another history of the data
     given_up: Sequence[str] = ()
+    # The IDs of members that do not serve, and by name those that have left the list
+    down: Sequence[str] = ()
+    left_out: Mapping[str, ExternalMember] = field(default_factory=dict)
+
+    @property
+    def is_plain_outage(self) -> bool:
+        """Whether nothing suggests that the serving members' machines are at fault.
+
+        Members leave the list by force-new-cluster, and a cluster that has restarted
+        empty lacks the client URLs of a member that has not run with it.
+        """
+        has_other_data = self.has_different_data or self.damaged or self.given_up
+        is_whole = all(m.client_urls and not m.is_learner for m in self.members)
+        is_empty = self.highest_revision == 1
+        return is_whole and not (self.left_out or has_other_data or is_empty)
 
     @classmethod
     def from_survey(cls, survey: Survey, application: str = "") -> Self:

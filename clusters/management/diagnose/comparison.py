@@ -84,8 +84,8 @@ def _format_apply_wal(paths: Iterable[str]) -> str:
 
 
 def comparison_lines(document: Document) -> Iterator[str]:
-    headings = (_("FILE"), _("REVISION"), _("KEYS"), _("CLUSTER"), _("FINGERPRINT"))
-    fields = ("path", "revision", "keys", "cluster_id", "fingerprint")
+    headings = (_("FILE"), _("REVISION"), _("KEYS"), _("CLUSTER"))
+    fields = ("path", "revision", "keys", "cluster_id")
     rows = (
         ["-" if one[name] in {None, ""} else str(one[name]) for name in fields]
         for one in document["files"]

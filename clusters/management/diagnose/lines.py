@@ -31,11 +31,7 @@ def report_lines(
     has_scripts = has_steps and repairs and not files
     lines = (
         *_results(document),
-        *(
-            line
-            for one in repairs
-            for line in _repair_lines(one, files, has_steps=has_steps)
-        ),
+        *(_repair_lines(repairs, files, has_steps=has_steps) if repairs else ()),
         *_cause(document),
         *tables,
         *_coverage(document),
@@ -127,12 +123,16 @@ def _finding_lines(finding: Document) -> Iterator[str]:
 
 
 def _repair_lines(
-    repair: Document, files: ScriptFiles | None, *, has_steps: bool
+    repairs: Sequence[Document], files: ScriptFiles | None, *, has_steps: bool
 ) -> Iterator[str]:
-    yield from ("", repair["title"], *command_lines(repair["command"]))
-    if has_steps or not repair["command"]:
-        lines = step_lines(repair["notes"], read_steps(repair), files)
-        yield from "\n".join(lines).split("\n")
+    """All repairs have the same command."""
+    command = repairs[0]["command"]
+    yield from ("", *(one["title"] for one in repairs), *command_lines(command))
+    if has_steps or not command:
+        for one in repairs:
+            yield from ("", one["title"]) if len(repairs) > 1 else ()
+            lines = step_lines(one["notes"], read_steps(one), files)
+            yield from "\n".join(lines).split("\n")
     else:
         text = _(
             "For steps to run by hand instead, add --installer (%s), and "

@@ -214,18 +214,20 @@ class RepairPlanner:
             return self._incident_of(first)
         if (found := find_incident(self._state, self._facts)) or not self.serves:
             return found
-        used = {one.endpoint for one in self._members.values()}
-        spare = set(self._connection.endpoints) - used
         unfinished = (
             name
             for name, one in self._members.items()
-            if (
-                one.is_learner
-                if one.id in self._checked
-                else spare & {*one.client_urls}
-            )
+            if (one.is_learner if one.id in self._checked else name in self._left_out)
         )
         return next(map(self._incident_of, unfinished), None)
+
+    @cached_property
+    def _left_out(self) -> dict[str, ExternalMember]:
+        """The former members that still have an endpoint."""
+        used = {one.endpoint for one in self._members.values()}
+        spare = set(self._connection.endpoints) - used
+        former = ((n, m) for n, m in self._members.items() if m.id not in self._checked)
+        return {name: one for name, one in former if spare & {*one.client_urls}}
 
     def _find_name(self, wanted: str) -> str:
         for name, member in self._members.items():
@@ -270,7 +272,9 @@ class RepairPlanner:
         ids = {*self._checked, incident.member_id}
         members = [one for one in self._members.values() if one.id in ids]
         source = replace(self._read_source(), members=members)
-        is_listed = incident.member_id in self._checked
+        if not (is_listed := incident.member_id in self._checked):
+            chosen = {incident.member: self._members[incident.member]}
+            source = replace(source, left_out=self._left_out | chosen)
         plan = replace_member(source, target, incident.member_id, is_listed=is_listed)
         notes = list(plan.notes)
         if incident.kind == IncidentKind.NOT_JOINED:
@@ -364,4 +368,6 @@ class RepairPlanner:
                 "NOSPACE" in m.get("alarms", ()) for m in self._checked.values()
             ),
             given_up=self._facts.get("given_up", ()),
+            down=[key for key, one in self._checked.items() if is_voter_down(one)],
+            left_out=self._left_out,
         )

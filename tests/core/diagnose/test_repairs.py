@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from clusters.core.advice.endpoints import CHECK_PEERS
 from clusters.core.diagnose.judgment import judge_cluster
 from clusters.core.diagnose.observation import Comparison, Observation, build_facts
 from clusters.core.diagnose.repairs import RepairOptions, with_repairs
@@ -12,8 +13,8 @@ from clusters.core.external.endpoint_errors import refused_error
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.summary import summarize_external
 from clusters.core.external.survey import EndpointAnswer, build_survey
-from clusters.core.observed import ListedMember, MemberReport
-from clusters.engine.diagnose import collector
+from clusters.core.observed import NO_LEADER, ListedMember, MemberReport
+from clusters.engine.diagnose import collector, comparison
 from tests.management.test_diagnose_file import diagnose as run_command
 
 pytestmark = pytest.mark.quick
@@ -51,6 +52,21 @@ def diagnose(*answers, members=(), **facts):
     seen = observe(*answers, **facts)
     report = judge_cluster(seen, build_facts(seen))
     return with_repairs(report, seen, RepairOptions(members=members))
+
+
+def refused(number):
+    url = f"http://127.0.0.{number}:2379"
+    silent = MemberReport(endpoint="", reachable=False)
+    return EndpointAnswer(url=url, report=silent, problem=refused_error(url))
+
+
+def changed(answer, **changes):
+    return replace(answer, report=replace(answer.report, **changes))
+
+
+def read_command(report):
+    (command,) = {one.command for one in report.repairs}
+    return " ".join(command.replace("127.0.0.", "").replace("--ssh", "").split()[2:])
 
 
 def step_names(report):
@@ -172,3 +188,72 @@ def test_the_command_is_offered_if_all_members_are_down():
     (repair,) = report.repairs
     assert repair.command.endswith("--ssh 127.0.0.3")
     assert "Check the endpoints first" in str(report.notes[-1])
+
+
+def test_one_command_has_the_serving_machine_if_members_have_left_the_list():
+    assert (
+        read_command(diagnose(serving(1, 7, 1), refused(2), refused(3))) == "m1=1 2 3"
+    )
+
+
+def test_one_command_has_only_the_machines_that_are_down_in_a_plain_outage():
+    answers = (*(serving(n, 7, 5) for n in (1, 2, 3)), refused(4), refused(5))
+    assert read_command(diagnose(*answers)) == "--cluster m4=4 m5=5"
+
+
+def test_the_command_has_all_machines_if_members_have_restarted_empty():
+    *listed, third = serving(1, 7, 3).report.members
+    members = (*listed, replace(third, client_urls=()))
+    pair = (changed(serving(n, 7, 3), members=members, revision=15) for n in (1, 2))
+    report = diagnose(*pair, refused(3), peers={"1": {2}, "2": {1}})
+    assert read_command(report).endswith("m1=1 m2=2 m3=3")
+
+
+@pytest.mark.parametrize("members", [(), ("m3",)])
+def test_a_member_that_is_cut_off_is_not_rebuilt(members):
+    alone = changed(serving(3, 7, 3), linearizable=False, error=NO_LEADER)
+    report = diagnose(serving(1, 7, 3), serving(2, 7, 3), alone, members=members)
+    assert read_command(report) == "m3=3"
+    assert report.findings[0].remedies[0].text == CHECK_PEERS
+
+
+def test_a_serving_member_is_rebuilt_if_it_is_chosen():
+    report = diagnose(*(serving(n, 7, 3) for n in (1, 2, 3)), members=["m1"])
+    assert read_command(report) == "m1=1 m2=2 m3=3 --member=m1"
+
+
+@pytest.mark.parametrize(("third", "found"), [(63, []), (57, ["differs"])])
+def test_unequal_key_counts_are_found_and_equal_ones_prove_nothing(third, found):
+    answers = (serving(number, 7, 3) for number in (1, 2, 3))
+    report = diagnose(*answers, key_counts={"1": 63, "2": 63, "3": third})
+    assert [finding.code for finding in report.findings] == found
+    assert "Data consistency" not in map(str, report.passed)
+
+
+@pytest.mark.parametrize(
+    ("changes", "calls"),
+    [
+        ({}, ["count"] * 3 + ["hash"]),
+        ({"db_size": 1 << 30}, ["count"] * 3),
+        ({"version": "3.6.1"}, ["count"] * 3),
+        ({"db_size": 4 << 30}, []),
+        ({"alarms": ("CORRUPT",)}, []),
+    ],
+)
+def test_only_cheap_comparisons_are_made_unasked(monkeypatch, changes, calls):
+    made = []
+    monkeypatch.setattr(comparison, "compare_members", lambda _: made.append("hash"))
+    monkeypatch.setattr(
+        comparison, "_count_keys", lambda *_: made.append("count") or {}
+    )
+    first, *others = (changed(serving(n, 7, 3), revision=9) for n in (1, 2, 3))
+    comparison.with_quick_comparison(observe(changed(first, **changes), *others))
+    assert sorted(made) == calls
+
+
+def test_text_has_one_command_and_readable_names_for_endpoints(monkeypatch, tmp_path):
+    seen = observe(serving(1, 7, 1), refused(2), refused(3))
+    monkeypatch.setattr(collector, "observe_cluster", lambda *_, **__: seen)
+    assert run_command()[1].count("etcdpanel repair ") == 1
+    assert run_command(f"--save-scripts={tmp_path}")[1].count("etcdpanel repair ") == 1
+    assert (tmp_path / "02-look-127.0.0.2_2379.sh").exists()

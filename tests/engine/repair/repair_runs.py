@@ -21,7 +21,7 @@ class Operator:
         self._temporary = machines.folder
         (folder / "config").write_text(
             f"IdentityFile {machines.key_file}\nUserKnownHostsFile {folder}/hosts\n"
-            "StrictHostKeyChecking accept-new\nBatchMode yes\n"
+            "StrictHostKeyChecking accept-new\nBatchMode yes\nUser admin\n"
         )
         ssh = folder / "ssh"
         config = shlex.quote(str(folder / "config"))

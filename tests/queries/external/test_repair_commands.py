@@ -1,5 +1,6 @@
 """The choice of an external cluster's repair, and of the data to restore."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -9,6 +10,7 @@ from django.test.utils import CaptureQueriesContext
 from clusters import queries
 from clusters.core.backups.manifest import DataComparison
 from clusters.core.errors import BackendError
+from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.snapshots import describe_source
 from clusters.core.observed import NO_LEADER
 from clusters.core.repair.manual_steps import KEEP_OFF_NOTE
@@ -209,6 +211,45 @@ def test_every_member_that_is_down_is_named(db):
     check_with("a", answers_of(names, serving=3, silent=2))
     assert "Also down: cp5." in repair_commands("a").notes[0]
     assert "Also down: cp4." in repair_commands("a", members=["cp5"]).notes[0]
+    assert list_machines(repair_commands("a")) == ["cp4", "cp5"]
+
+
+def list_machines(found):
+    return re.findall(r"--ssh (\w+)=", found.command)
+
+
+def test_the_command_has_every_machine_once_members_have_left_the_list(backup):
+    (alone,) = answers_of(NAMES[:1], serving=1)
+    check_with("a", [alone, *answers_of(NAMES, serving=1, silent=2)[1:]])
+    external = Cluster.objects.get().external
+    urls = (alone.url, "http://etcd1:2379", "http://etcd2:2379")
+    external.set_settings(ConnectionSettings(endpoints=urls))
+    external.save()
+    assert list_machines(repair_commands("a")) == [*NAMES]
+
+
+def test_a_member_that_has_split_off_with_the_same_id_is_another_cluster(backup):
+    (alone,) = answers_of(NAMES[:1], serving=1)
+    _, *others = answers_of(NAMES, serving=3)
+    led = {"leader_id": others[0].report.member_id, "raft_index": 9}
+    check_with(
+        "a", [alone, *(replace(a, report=replace(a.report, **led)) for a in others)]
+    )
+    found = repair_commands("a")
+    assert (found.incident, list_machines(found)) == ("two_clusters", [*NAMES])
+    assert "different leaders" in found.notes[0]
+
+
+def test_a_member_that_is_cut_off_is_not_rebuilt(backup):
+    *others, last = answers_of(NAMES, serving=3)
+    report = replace(last.report, linearizable=False, error=NO_LEADER)
+    check_with("a", [*others, replace(last, report=report)])
+    found = repair_commands("a")
+    assert "First check its network" in found.summary
+    assert list_machines(found) == ["cp3"]
+    assert (
+        "--member" not in found.command + repair_commands("a", members=["cp3"]).command
+    )
 
 
 def with_last_member(answers, **changes):
