@@ -9,7 +9,7 @@ import mmap
 import re
 from collections.abc import Iterator
 from contextlib import closing, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import BinaryIO
 
@@ -172,7 +172,13 @@ def read_applied_state(database: Database) -> AppliedState:
         version=() if version == "3.0.0" else tuple(map(int, version.split(".")[:-1])),
         members=read_ids(b"members"),
         removed=read_ids(b"members_removed"),
-        listed=read_members(database),
+        # Before 3.5.20, a learner that has started and been promoted can look new.
+        listed=tuple(
+            replace(one, name=one.name or one.id)
+            if one.is_learner and version.startswith("3.5.")
+            else one
+            for one in read_members(database)
+        ),
     )
 
 

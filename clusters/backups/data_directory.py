@@ -10,7 +10,12 @@ from pathlib import Path, PurePath
 from stat import S_ISREG
 from typing import IO
 
-from clusters.core.diagnose.raft_files import RaftFiles, Segment, SnapshotId
+from clusters.core.diagnose.raft_files import (
+    MemberChange,
+    RaftFiles,
+    Segment,
+    SnapshotId,
+)
 from clusters.core.diagnose.surroundings import FREE_SPACE, NEEDED_BYTES, Surroundings
 from clusters.core.errors import PanelError
 from clusters.core.text import say
@@ -36,7 +41,9 @@ class RaftFileReader:
 
     def __init__(self) -> None:
         self._snaps = defaultdict[PurePath, dict[str, SnapshotId | None]](dict)
-        self._members = defaultdict[PurePath, dict[SnapshotId, frozenset[int]]](dict)
+        self._members = defaultdict[PurePath, dict[SnapshotId, list[MemberChange]]](
+            dict
+        )
         self._received = defaultdict[PurePath, set[int]](set)
         self._segments = dict[PurePath, dict[str, Segment]]()
         self.has_database = False

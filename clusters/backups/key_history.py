@@ -28,15 +28,16 @@ _NUMBERS = re.compile(rb"\x10(%s)\x18%s\x20(%s)" % ((_NUMBER,) * 3))
 # By the hash of a key: the hash of its KeyValue or 0 if it is deleted, or its offset
 _Table = dict[int, int]
 # The hash of a key, and the fields of a Write
-_COLUMNS = 4
+_COLUMNS = 5
 
 
 class Write(NamedTuple):
-    """The hash of a KeyValue or 0 for a delete, its offset, and its revision."""
+    """The hash of a KeyValue or 0 for a delete, its offset, revision and end."""
 
     digest: int
     place: int
     revision: int
+    end: int = 0
 
 
 class _Chunk(NamedTuple):
@@ -81,7 +82,7 @@ class KeyHistory:
             room -= 1
             if key:
                 name, digest = hash(key), hash(data[start:end]) if is_put else 0
-                parts[name % _PARTS].extend((name, digest, start, number))
+                parts[name % _PARTS].extend((name, digest, start, number, end))
             else:
                 self._restored_at = number
         self._write(first, parts)
@@ -137,6 +138,12 @@ class KeyHistory:
         if found := _NUMBERS.match(os.pread(self._file, 33, place + end)):
             return decode_varint(found[1]), decode_varint(found[2])
         raise DamagedDatabaseError
+
+    def read_value(self, put: Write) -> bytes:
+        """Return the value and its lease, which follow the version."""
+        data = os.pread(self._file, put.end - put.place, put.place)
+        found = _NUMBERS.match(data, read_length_prefixed(data, 1)[1])
+        return data[found.end() :] if found else data
 
     def _write(self, first: int, parts: "list[array[int]]") -> None:
         offsets = array("q", [self._spill.tell()])

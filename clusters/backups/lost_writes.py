@@ -62,7 +62,8 @@ def _iter_lost(
         is_certain = not kept.may_have_forgotten(write.revision)
         if write.digest:
             kind = "values" if name in now else "keys"
-            yield name, _Lost(kind, other, write, is_certain)
+            if name not in now or kept.read_value(now[name]) != other.read_value(write):
+                yield name, _Lost(kind, other, write, is_certain)
         elif name in now:
             yield name, _Lost("deletes", kept, now[name], is_certain)
     for name in now.keys() - last.keys():

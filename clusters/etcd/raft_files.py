@@ -5,8 +5,10 @@ Formats: https://github.com/etcd-io/etcd, `server/storage/wal` and
 """
 
 import base64
+import json
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from itertools import chain
 from typing import IO
@@ -14,6 +16,7 @@ from typing import IO
 import google_crc32c
 
 from clusters.core.diagnose.raft_files import (
+    ChangeKind,
     Ending,
     HardState,
     MemberChange,
@@ -37,8 +40,17 @@ _ENTRY = re.compile(
     % (_TERM, _NUMBER, _NUMBER, _NUMBER)
 )
 _STATE = re.compile(rb"\x08%s(?:\x10%s)?(?:\x18%s)?" % (_TERM, _NUMBER, _NUMBER))
-# The beginning of an entry that has a ConfChange, and the type of a removal
-_CONF_CHANGE, _REMOVE_NODE = b"\x08\x01", 1
+# The beginning of an entry that has a ConfChange
+_CONF_CHANGE = b"\x08\x01"
+# Before 3.6, a member publishes its name in the v2 store: the request, and the result.
+_PATH, _STRING = rb"/0/members/([0-9a-f]+)/attributes", rb'"(?:[^"\\]|\\.)*+"'
+_PUBLISH = re.compile(
+    rb'%s\x08%s\x12\x03PUT\x1a[\0-\x7f]%s\x22%s\{"name":(%s)'
+    % (_NUMBER, _NUMBER, _PATH, _NUMBER, _STRING)
+)
+_PUBLISHED = re.compile(rb'"Path":"%s",[^{}]*?"Value":(%s)' % (_PATH, _STRING))
+# A ConfState's fields
+_ROLES = {1: ChangeKind.ADD_VOTER, 2: ChangeKind.ADD_LEARNER}
 _SNAPSHOT = {1: int, 2: int, 3: bytes}
 # The kind of an entry or a state, after the high bytes of its frame's length
 _FRAME = re.compile(rb"\x08(?<=\0\0\0[\0\x81-\x87]\x08)([\x02\x03])\x10")
@@ -67,9 +79,8 @@ class _Contents:
             else:
                 self.runs.append([index, index])
                 self.changes = [one for one in self.changes if one.entry < index]
-            if data.startswith(_CONF_CHANGE):
-                _, change, member = wal.read_numbers(_read_message(data, 4))
-                self.changes.append(MemberChange(index, member, change == _REMOVE_NODE))
+            if not entry[3]:
+                self._add_change(index, data, entry.end())
         elif kind == wal.STATE and _STATE.fullmatch(data):
             self.state = data
         elif kind == wal.SNAPSHOT and is_message(data, _SNAPSHOT):
@@ -79,6 +90,14 @@ class _Contents:
             self.owner = wal.read_numbers(data)[:2]
         elif kind != wal.CRC or data:
             raise wal.DamagedLogError
+
+    def _add_change(self, index: int, data: bytes, start: int) -> None:
+        if data.startswith(_CONF_CHANGE):
+            _, kind, member = wal.read_numbers(_read_message(data, 4))
+            self.changes.append(MemberChange(index, member, kind))
+        elif found := _PUBLISH.match(data, start):
+            with suppress(ValueError):
+                self.changes.append(_rename(index, found[1], json.loads(found[2])))
 
 
 def summarize_segment(name: str, file: IO[bytes]) -> Segment:
@@ -120,8 +139,8 @@ def format_commit(segments: Sequence[Segment]) -> str:
     return f"{segments[-1].offset}:{base64.b64encode(record).decode()}"
 
 
-def read_snap_file(file: IO[bytes]) -> tuple[SnapshotId, frozenset[int]] | None:
-    """Return its snapshot and the members' IDs, or None if the file is invalid."""
+def read_snap_file(file: IO[bytes]) -> tuple[SnapshotId, list[MemberChange]] | None:
+    """Return its snapshot and the members, or None if the file is invalid."""
     first = file.read(_CHUNK_BYTES)
     if (head := _SNAP_HEAD.match(first)) is None:
         return None
@@ -135,9 +154,19 @@ def read_snap_file(file: IO[bytes]) -> tuple[SnapshotId, frozenset[int]] | None:
     if not (metadata := _read_message(tail[len(tail) - after_store :], 2)):
         return None
     _, index, term = wal.read_numbers(metadata)
-    state = iter_fields(_read_message(metadata, 1))  # the voters, and the learners
-    members = (one for field, one in state if field in {1, 2} and isinstance(one, int))
-    return SnapshotId(term, index), frozenset(members)
+    members = [
+        MemberChange(index, one, _ROLES[field])
+        for field, one in iter_fields(_read_message(metadata, 1))
+        if field in _ROLES and isinstance(one, int)
+    ]
+    for key, value in _PUBLISHED.findall(first):  # they precede the users' keys
+        with suppress(ValueError, LookupError, TypeError):
+            members.append(_rename(index, key, json.loads(json.loads(value))["name"]))
+    return SnapshotId(term, index), members
+
+
+def _rename(index: int, member: bytes, name: object) -> MemberChange:
+    return MemberChange(index, int(member, 16), ChangeKind.UPDATE, str(name))
 
 
 def _read_message(data: bytes, field: int) -> bytes:

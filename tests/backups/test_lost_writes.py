@@ -31,6 +31,7 @@ def _in_a_folder(tmp_path, monkeypatch):
         ("a b -a b=2 c", ["a b x"], "1 key (x)"),
         ("a b", ["a w x y z", "a w x y v"], "5 keys (w, x, y, …)"),
         ("a b=1 b=2", ["a b=1 b=3 x"], "1 key (x) and 1 changed value (b)"),
+        ("a b=1 c=", ["a x c= b=1"], "1 key (x)"),  # only the revisions differ
         ("a b", ["a b -a"], "1 delete, whose key comes back (a)"),
         (("a b -b c", 5), ["a b"], "up to 1 key (b)"),
         (
@@ -64,7 +65,9 @@ def list_lost(kept, others):
     for other in others:
         last = {key: (at, key, state) for at, _, key, state in replay(other)}
         lost |= {
-            k for k, one in last.items() if one not in had and (one[2] or k in now)
+            k
+            for k, one in last.items()
+            if one not in had and (one[2] or ())[:1] != now.get(k, ())[:1]
         }
     return lost - {*now}, lost & {*now}
 

@@ -23,7 +23,7 @@ from clusters.core.diagnose.startup import (
     CHECK_DISK,
     find_pending,
     judge_startup,
-    without_former_members,
+    with_raft_members,
 )
 from clusters.core.diagnose.surroundings import (
     Surroundings,
@@ -168,7 +168,7 @@ def _add_file_checks(report: Report, database: AnalyzedDatabase) -> Report:
     if files and applied:
         own += (faults := list(judge_startup(files, applied)))
         passed += [_RAFT_FILES] * (not faults)
-        applied = without_former_members(files, applied)
+        applied = with_raft_members(files, applied)
     worst = max((one.severity.rank for one in own), default=0)
     if files and applied and applied.unstarted:
         own.append(_describe_unstarted(applied))

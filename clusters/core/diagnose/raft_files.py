@@ -1,7 +1,7 @@
 """What a member's data directory records about its Raft log."""
 
 from dataclasses import dataclass, field
-from enum import Enum, auto
+from enum import Enum, IntEnum, auto
 from typing import NamedTuple
 
 from clusters.core.external.members import ExternalMember
@@ -26,12 +26,22 @@ class HardState(NamedTuple):
     commit: int = 0
 
 
+class ChangeKind(IntEnum):
+    """Raft's ConfChangeType. A promotion adds a voter."""
+
+    ADD_VOTER = 0
+    REMOVE = 1
+    UPDATE = 2
+    ADD_LEARNER = 3
+
+
 class MemberChange(NamedTuple):
-    """An entry that removes a member, or else adds or changes it."""
+    """An entry that changes a member. One that starts publishes its `name`."""
 
     entry: int
     member: int
-    is_removal: bool
+    kind: int
+    name: str = ""
 
 
 class Ending(Enum):
@@ -76,14 +86,14 @@ class RaftFiles:
     `snaps` has the content of each `.snap` file by name, or None if it is invalid.
     `received` are the indexes of the `.snap.db` files, and `segments` is None without a
     WAL folder. With `was_wal_removed`, there was one when etcd last ran, to judge by
-    the times of the folders. `snap_members` has the members' IDs in each snapshot.
+    the times of the folders. `snap_members` has the members in each snapshot.
     """
 
     snaps: dict[str, SnapshotId | None]
     received: frozenset[int]
     segments: tuple[Segment, ...] | None
     was_wal_removed: bool = False
-    snap_members: dict[SnapshotId, frozenset[int]] = field(default_factory=dict)
+    snap_members: dict[SnapshotId, list[MemberChange]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -106,7 +116,7 @@ class AppliedState:
     @property
     def unstarted(self) -> list[str]:
         """The peer URLs of voters that never started, if a quorum needs them."""
-        voters = [one for one in self.listed if one.name or not one.is_learner]
+        voters = [one for one in self.listed if one.may_vote]
         unstarted = [one for one in voters if not one.name]
         is_needed = 2 * len(unstarted) >= len(voters)
         return [url for one in unstarted for url in one.peer_urls] if is_needed else []

@@ -13,6 +13,7 @@ from itertools import pairwise
 from clusters.core.cluster_finding import Finding, Remedy, Severity
 from clusters.core.diagnose.raft_files import (
     AppliedState,
+    ChangeKind,
     Ending,
     HardState,
     MemberChange,
@@ -81,8 +82,12 @@ def find_pending(files: RaftFiles, applied: AppliedState) -> int | None:
     return index if index > applied.index and index in files.received else None
 
 
-def without_former_members(files: RaftFiles, applied: AppliedState) -> AppliedState:
-    """Keep the members that Raft has: a restore by etcd 3.4 leaves the former ones."""
+def with_raft_members(files: RaftFiles, applied: AppliedState) -> AppliedState:
+    """Take the members, their roles and their names from the `.snap` file and the WAL.
+
+    In the database, a restore by etcd 3.4 leaves the former members, and etcd 3.5
+    before 3.5.20 may store neither the name nor the promotion of an added one.
+    """
     is_authoritative = applied.version >= _MEMBERS_IN_DATABASE
     if (
         is_authoritative
@@ -95,12 +100,24 @@ def without_former_members(files: RaftFiles, applied: AppliedState) -> AppliedSt
         replaced = min(segment.runs, default=(math.inf,))[0]
         changes = [*(one for one in changes if one.entry < replaced), *segment.changes]
     last = max(applied.index, _find_last_state(files.segments).commit)
-    known = dict.fromkeys(files.snap_members.get(start, ()), True)
-    known |= {
-        c.member: not c.is_removal for c in changes if start.entry < c.entry <= last
-    }
+    later = (one for one in changes if one.entry > start.entry)
+    changes = [*files.snap_members.get(start, ()), *later]
+    known = {c.member: c.kind != ChangeKind.REMOVE for c in changes if c.entry <= last}
     members = frozenset(filter(known.get, applied.members))
-    listed = tuple(one for one in applied.listed if int(one.id, 16) in members)
+    # The commit index is written lazily, so a later promotion counts too.
+    voters = {one.member for one in changes if one.kind == ChangeKind.ADD_VOTER}
+    names = {one.member: one.name for one in changes if one.name}
+    listed = tuple(
+        replace(
+            one,
+            name=names.get(
+                key, "" if one.name == one.id and key not in voters else one.name
+            ),
+            is_learner=key not in voters,
+        )
+        for one in applied.listed
+        if (key := int(one.id, 16)) in members
+    )
     # A restored member that has never started lists only the former ones.
     return replace(applied, members=members, listed=listed) if members else applied
 

@@ -7,7 +7,7 @@ from clusters.core.diagnose.raft_files import AppliedState, RaftFiles
 from clusters.core.diagnose.startup import (
     find_pending,
     judge_startup,
-    without_former_members,
+    with_raft_members,
 )
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.repair.copies import DataCopy
@@ -36,7 +36,7 @@ def with_wal_facts(
         return replace(data, can_start=False, damage=say("It is missing."))
     written = max(one.last_write for one in segments)
     unread = max(written, find_pending(files, applied) or 0) - applied.index
-    members = without_former_members(files, applied).listed
+    members = with_raft_members(files, applied).listed
     data = replace(data, unread=max(unread, 0), members=members)
     for fault in judge_startup(files, applied):
         if fault.severity == Severity.CRITICAL:

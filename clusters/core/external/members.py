@@ -26,6 +26,11 @@ class ExternalMember:
     is_learner: bool = False
     endpoint: str = ""
 
+    @property
+    def may_vote(self) -> bool:
+        """Whether it votes, or has started and so may have been promoted since."""
+        return bool(self.name) or not self.is_learner
+
     def as_json(self) -> dict[str, Any]:
         urls = {"peer_urls": [*self.peer_urls], "client_urls": [*self.client_urls]}
         return asdict(self) | urls

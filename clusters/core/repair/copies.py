@@ -256,7 +256,8 @@ class Comparison:
         if not (reasons := list(filter(None, doubts))):
             return [say("Loses {loss}.", loss=loss)]
         text = say(
-            "Loses an unknown number of keys, and of the data that was read {loss}.",
+            "Loses an unknown number of keys. Of the data that could be read, it loses "
+            "{loss}.",
             loss=loss,
         )
         return [text, *reasons]

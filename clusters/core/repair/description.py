@@ -1,9 +1,9 @@
 """Say what a plan keeps, loses and does."""
 
 import shlex
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from clusters.core.repair import manual_steps
+from clusters.core.repair import manual_steps, refusals
 from clusters.core.repair.copies import DataCopy
 from clusters.core.repair.facts import (
     Facts,
@@ -24,6 +24,16 @@ def describe_state(machine: MachineFacts) -> Text:
         State.ANSWERS: say("runs, does not serve"),
         State.SERVES: say("serves"),
     }[machine.state]
+
+
+def list_faults(facts: Facts) -> Iterator[Text]:
+    """Yield the restart loops, and the connections that fail."""
+    urls = {one.name: ", ".join(one.peer_urls) for one in facts.machines}
+    for one in facts.machines:
+        if one.restarts:
+            yield one.restarts
+        if peers := ", ".join(f"{name} ({urls[name]})" for name in one.unreached):
+            yield say("{name} cannot connect to {names}.", name=one.name, names=peers)
 
 
 def describe_step(step: Step, plan: Plan, facts: Facts) -> Text:
@@ -72,7 +82,12 @@ def describe_kept(plan: Plan, facts: Facts) -> Text:
 
 
 def list_warnings(
-    plan: Plan, facts: Facts, installers: Sequence[Installer], *, has_password: bool
+    plan: Plan,
+    facts: Facts,
+    lost: Collection[str],
+    installers: Sequence[Installer],
+    *,
+    has_password: bool,
 ) -> Iterator[Text]:
     """Yield what the operator must know or do before the steps run."""
     if has_password and all(one.state is not State.SERVES for one in facts.machines):
@@ -83,6 +98,8 @@ def list_warnings(
             "etcdpanel diagnose shows."
         )
     yield from _list_probable_deletes(plan.kept.data.fingerprint, facts)
+    yield from _list_unchecked_settings(plan, facts)
+    yield from _list_serving_lost(plan, facts, lost)
     if not plan.names(StepKind.RESTORE):
         if plan.steps and any(one.is_static_pod for one in installers):
             yield say("While etcd is stopped on a machine, so is its API server.")
@@ -96,6 +113,41 @@ def list_warnings(
             yield manual_steps.V2_NOTE
 
 
+def _list_serving_lost(
+    plan: Plan, facts: Facts, lost: Collection[str]
+) -> Iterator[Text]:
+    for one in facts.machines:
+        stays = one.state is State.SERVES and one.name not in plan.names(StepKind.STOP)
+        if stays and (one.name in lost or one.member_id in lost):
+            yield say(
+                "{name} serves, so --lost does not apply to it. To rebuild it, give "
+                "its machine, and name it with --member.",
+                name=one.name,
+            )
+
+
+def _list_unchecked_settings(plan: Plan, facts: Facts) -> Iterator[Text]:
+    """force-new-cluster leaves one member, and the others with data but unlisted."""
+    kept = plan.kept.data
+    listed = {one.id for one in kept.members}
+    is_suspected = (len(listed) == 1 and plan.names(StepKind.JOIN)) or any(
+        (m.cluster_id == kept.cluster_id and m.member_id not in listed)
+        or (m.is_forced and not m.has_shell)
+        for m in facts.machines
+    )
+    names = [
+        m.name for m in facts.machines if m.state is State.SERVES and not m.has_shell
+    ]
+    if is_suspected and names:
+        yield say(
+            "The settings of {names} were not checked, and force-new-cluster may be "
+            "left there. The next start would then remove the other members, and can "
+            "lose writes. Run this again with {flags}.",
+            names=", ".join(names),
+            flags=refusals.format_ssh_flags(names),
+        )
+
+
 def _list_probable_deletes(kept: str, facts: Facts) -> Iterator[Text]:
     for one in facts.machines:
         found = one.data and facts.comparison.find(kept, one.data.fingerprint)
@@ -107,6 +159,7 @@ def list_next_steps(
     plan: Plan, facts: Facts, lost: Iterable[str], installers: Sequence[Installer]
 ) -> Iterator[Text]:
     """Yield what is left to do, also after a restore by an interrupted run."""
+    yield from _list_unchecked_settings(plan, facts)
     members, missing = plan.kept.data.members, plan.missing
     known = {word for one in members for word in (one.name, one.id)}
     gone = sorted({*lost} - known - {one.name for one in facts.machines})
@@ -201,7 +254,25 @@ def describe_losses(plan: Plan, facts: Facts) -> list[Text]:
     others = (m for m in plan.losses if m.state is not State.SERVES)
     if names := ", ".join(one.name for one in others if one.name not in given_up):
         texts.append(say("{names} may be part of a quorum.", names=names))
+    if names := ", ".join(_list_outvoted(plan, facts, given_up)):
+        text = say(
+            "Writes that only {names} has may never have been acknowledged. An "
+            "acknowledged one is missing only if the others were wiped or rolled back.",
+            names=names,
+        )
+        texts.append(text)
     return [loss, *texts]
+
+
+def _list_outvoted(plan: Plan, facts: Facts, names: Collection[str]) -> Iterator[str]:
+    """Yield those that do not serve, but have run with the kept members that do."""
+    kept = plan.kept.data
+    known = {one.id for one in kept.members if one.client_urls}
+    serving = {one.name for one in facts.machines if one.state is State.SERVES}
+    for one in facts.machines if plan.kept.name in serving else ():
+        is_member = one.cluster_id == kept.cluster_id and one.member_id in known
+        if is_member and one.name in names and one.name not in serving:
+            yield one.name
 
 
 def format_choice(plan: Plan) -> str:

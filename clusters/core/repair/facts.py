@@ -40,7 +40,8 @@ class MachineFacts:
     `obstacles` say why a kind of step cannot run on it. `free` is in bytes, as is the
     `size` of its database and WAL. `old` has the paths of data that was set aside.
     With `is_forced`, its settings have force-new-cluster. `restarts` describes a
-    restart loop, in which it counts as STOPPED.
+    restart loop, in which it counts as STOPPED. `unreached` names the members to whose
+    peer URLs it could not connect before the first change.
     """
 
     name: str
@@ -55,7 +56,12 @@ class MachineFacts:
     version: tuple[int, ...] = ()
     is_forced: bool = False
     restarts: Text = NOTHING
+    unreached: tuple[str, ...] = ()
     obstacles: Mapping[StepKind, Text] = field(default_factory=dict)
+
+    @property
+    def runs(self) -> bool:
+        return self.state is not State.STOPPED
 
     @property
     def cluster_id(self) -> str:
@@ -126,13 +132,15 @@ class Source(NamedTuple):
 class Plan:
     """`losses` are the machines that the user must give up.
 
-    `missing` names the members that stay down.
+    `missing` names the members that stay down. An option's `refusal` says why it cannot
+    run yet.
     """
 
     kept: Source
     steps: tuple[Step, ...] = ()
     losses: tuple[MachineFacts, ...] = ()
     missing: tuple[str, ...] = ()
+    refusal: Text = NOTHING
 
     def names(self, *kinds: StepKind) -> list[str]:
         return [step.name for step in self.steps if step.kind in kinds]

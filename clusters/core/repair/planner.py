@@ -4,7 +4,6 @@ The rules are in docs/internals/repair.md. The planner keeps no state, so after 
 interruption it finds the remaining steps from the facts alone.
 """
 
-from contextlib import suppress
 from dataclasses import replace
 
 from clusters.core.errors import ConflictError
@@ -20,7 +19,7 @@ from clusters.core.repair.facts import (
     StepKind,
 )
 from clusters.core.repair.steps import StepPlanner, is_corrupt
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 
 
 def plan_repair(facts: Facts, choices: Choices) -> Plan:
@@ -90,7 +89,7 @@ def _find_chosen(facts: Facts, choices: Choices, sources: list[Source]) -> Sourc
 
 
 def _list_options(facts: Facts, choices: Choices, sources: list[Source]) -> list[Plan]:
-    """Return one for each distinct data, the lossless first. Refusals come later."""
+    """Return one for each distinct data, the lossless first."""
     options: list[Plan] = []
     for source in sources:
         if not any(
@@ -100,9 +99,13 @@ def _list_options(facts: Facts, choices: Choices, sources: list[Source]) -> list
             for one in options
         ):
             planner = StepPlanner(facts, choices, source)
-            option = Plan(kept=source, losses=planner.list_uncovered())
-            with suppress(ConflictError):
+            try:
                 option = planner.plan()
+            except ConflictError as error:
+                why = join_sentences(
+                    say("This cannot run yet."), error.text, error.advice
+                )
+                option = Plan(kept=source, losses=planner.list_uncovered(), refusal=why)
             options.append(option)
     covers = facts.comparison.covers
     return sorted(

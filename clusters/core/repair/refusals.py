@@ -34,6 +34,10 @@ def _flags(flag: str, names: Iterable[str], suffix: str = "") -> str:
     return " ".join(f"{flag} {shlex.quote(name)}{suffix}" for name in names)
 
 
+def format_ssh_flags(names: Iterable[str]) -> str:
+    return _flags("--ssh", names, "=DESTINATION")
+
+
 def no_data() -> ConflictError:
     return _refuse(
         say("No machine has readable data."),
@@ -66,7 +70,7 @@ def needs_shell(names: Sequence[str]) -> ConflictError:
         ),
         say(
             "Add {flags}, or their --shell.",
-            flags=_flags("--ssh", names, "=DESTINATION"),
+            flags=format_ssh_flags(names),
         ),
     )
 
@@ -131,6 +135,35 @@ def majority_runs(names: Sequence[str]) -> ConflictError:
         say(
             "Check the network and certificates between them and to here; etcdpanel "
             "diagnose names likely causes. To rebuild one anyway, name it with --lost."
+        ),
+    )
+
+
+def cut_off(name: str, peers: Sequence[str]) -> ConflictError:
+    return _refuse(
+        say(
+            "The network keeps {name} from {names}. Neither a restart nor a rebuild "
+            "would cure that.",
+            name=name,
+            names=", ".join(peers),
+        ),
+        say(
+            "Open the peer ports in both directions: check firewalls and routes. Then "
+            "run this again, or leave that machine out."
+        ),
+    )
+
+
+def runs_forced(names: Sequence[str]) -> ConflictError:
+    return _refuse(
+        say(
+            "etcd runs with force-new-cluster on {names}. Its next start would remove "
+            "the other members again, and can lose writes.",
+            names=", ".join(names),
+        ),
+        say(
+            "Add {flags}, or remove that flag yourself and restart etcd there.",
+            flags=format_ssh_flags(names),
         ),
     )
 

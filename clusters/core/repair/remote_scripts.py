@@ -29,6 +29,7 @@ MANIFEST = "/etc/kubernetes/manifests/etcd.yaml"
 # The kubelet's default fileCheckFrequency.
 _KUBELET_SECONDS = 20
 _PLAIN_URL = re.compile(r"[\w.:/\[\]-]+", re.ASCII)
+_PLAIN_NAME = re.compile(r"\w[\w.-]*", re.ASCII)
 _RESERVED = "before-repair-$(date -u +%Y%m%dT%H%M%SZ)"
 # A restore is complete once this folder has `member`; see `restore_scripts`.
 _PREPARED = 'prepared="$data/etcdpanel-restore"'
@@ -131,11 +132,12 @@ def format_cluster(members: Sequence[ExternalMember], own_id: str, name: str) ->
     """
     if not all(_PLAIN_URL.fullmatch(url) for m in members for url in m.peer_urls):
         return ""
-    return ",".join(
-        f"{name if member.id == own_id else member.id}={url}"
-        for member in members
-        for url in member.peer_urls
-    )
+    names = {one.id: one.name for one in members} | {own_id: name}
+    taken = [*names, *names.values()]
+    for key, one in names.items():
+        if key != own_id and not (_PLAIN_NAME.fullmatch(one) and taken.count(one) == 1):
+            names[key] = key
+    return ",".join(f"{names[m.id]}={url}" for m in members for url in m.peer_urls)
 
 
 @dataclass(frozen=True, slots=True)

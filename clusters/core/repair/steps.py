@@ -40,8 +40,7 @@ def _name(member: ExternalMember) -> str:
 
 
 def _count_majority(members: Iterable[ExternalMember]) -> int:
-    """Count started learners too: etcd before 3.5.20 does not store a promotion."""
-    return quorum(sum(bool(one.name) or not one.is_learner for one in members))
+    return quorum(sum(one.may_vote for one in members))
 
 
 @dataclass(frozen=True)
@@ -83,6 +82,10 @@ class StepPlanner:
         for step in plan.steps:
             self._check(step)
         self._check_versions(plan)
+        self._check_network(plan)
+        unedited = [m.name for m in serving if m.is_forced and not m.has_shell]
+        if unedited and plan.names(StepKind.JOIN):
+            raise refusals.runs_forced(unedited)
         # Members of the kept cluster are stopped only while the others have a quorum.
         exempt = (
             self._in_cluster
@@ -150,7 +153,7 @@ class StepPlanner:
             and (member := self._find_unstarted(m))
             and not member.is_learner
         ]
-        voters = [m for m in intact if m not in learners or self._has_started(m)]
+        voters = [m for m in intact if self._members[m.member_id].may_vote]
         majority = _count_majority(self.kept.data.members)
         if len(voters) + len(joining) < majority:
             return None
@@ -269,6 +272,18 @@ class StepPlanner:
         if machine.free < needed:
             raise refusals.too_little_space(machine.name, machine.free, needed)
 
+    def _check_network(self, plan: Plan) -> None:
+        """One peer can be enough, and a stopped or unseen one may be that one."""
+        restored, joined = plan.names(StepKind.RESTORE), plan.names(StepKind.JOIN)
+        staying = [m for m in self._in_cluster if m.name not in joined]
+        peers = [m for m in self._machines if m.name in restored] or staying
+        for one in self._machines if restored or not plan.missing else ():
+            is_restarted = one.name in plan.names(StepKind.START) and one.runs
+            others = [m for m in peers if m is not one]
+            is_cut_off = all(m.runs and m.name in one.unreached for m in others)
+            if others and is_cut_off and (is_restarted or one.name in joined):
+                raise refusals.cut_off(one.name, [m.name for m in others])
+
     def _check_versions(self, plan: Plan) -> None:
         """etcd skips no minor version, and no member joins a newer cluster."""
         if not (version := self.kept.data.version):
@@ -340,9 +355,6 @@ class StepPlanner:
             and (machine.name == self.kept.name or not is_corrupt(machine))
         )
 
-    def _has_started(self, machine: MachineFacts) -> bool:
-        return bool(self._members[machine.member_id].name)
-
     def _can_keep(self, machine: MachineFacts) -> bool:
         """Return whether a member that does not serve may run on its own data."""
         data = machine.data
@@ -382,7 +394,7 @@ class StepPlanner:
         unseen = (
             _name(one)
             for one in members
-            if (one.name or not one.is_learner)
+            if one.may_vote
             and (with_lost or not self._is_lost(one))
             and not any(_is_at(machine, one) for machine in self.facts.machines)
         )

@@ -2,8 +2,10 @@
 
 import base64
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
-from shlex import quote
+from shlex import join, quote
+from urllib.parse import urlsplit
 
 from clusters.core.repair.restore_scripts import subshell
 from clusters.core.repair.restore_targets import INSTALLERS
@@ -34,6 +36,15 @@ elif [ ! -f "$file" ]; then :
 elif head -c 4 "$file" | grep -q ELF || [ "$(wc -c <"$file")" -gt 1000000 ]; then
   show file "{binary} $file"
 else show file "$(base64 <"$file" | tr -d '\\n') $file"; fi"""
+
+# Without bash, or with any other error, it shows nothing.
+_PROBE = """probe() {
+  said=$(timeout 4 bash -c ': <>"/dev/tcp/$0/$1"' "$2" "$3" 2>&1 || echo "exit $?")
+  case "$said" in
+    *refused*) show refused "$1" ;;
+    *"exit 124" | *"No route"* | *unreachable*) show blocked "$1" ;;
+  esac
+}"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +80,17 @@ def detect_script() -> str:
         if name in one.data_dir and one.reset_program
     )
     return subshell(*BEGIN, *own, "set +e", _LIST_UNITS)
+
+
+def probe_script(urls: Iterable[str]) -> str:
+    """Print each URL to which a connection is `refused` or `blocked`."""
+    probes = []
+    for url in urls:
+        with suppress(ValueError):
+            if (parts := urlsplit(url)).scheme.startswith("http") and parts.port:
+                words = ("probe", url, parts.hostname or "", str(parts.port))
+                probes.append(f"{join(words)} &")
+    return subshell(*BEGIN, _PROBE, *probes, "wait")
 
 
 def survey_script(unit: str, patterns: Iterable[str]) -> str:

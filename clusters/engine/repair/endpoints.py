@@ -23,6 +23,7 @@ from clusters.core.text import say
 from clusters.engine.backups.member_hashes import fetch_hashes, find_other_revisions
 from clusters.engine.diagnose.endpoints import survey_endpoints
 from clusters.engine.endpoint_access import endpoint_access
+from clusters.etcd.command_line import read_command_line
 from clusters.etcd.external import clients
 from clusters.etcd.external.connection import ExternalConnection
 from clusters.etcd.external.verification import open_verified
@@ -64,6 +65,9 @@ class SeenCluster:
             return frozenset()
         alarms = self.maintenance().alarms()
         return frozenset((one.kind, as_hex(one.member_id)) for one in alarms)
+
+    def read_arguments(self, key: str, seconds: float) -> tuple[str, ...]:
+        return read_command_line(self._connect(key)[0], seconds)
 
     def download(self, key: str, progress: StageProgress) -> OpenCopy:
         member = clients.VerifiedSnapshots(*self._connect(key))

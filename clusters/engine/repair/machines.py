@@ -129,7 +129,7 @@ class RemoteMachine(Closing):
         except BackendError:
             return NOTHING
         found = (line for kind in _ERRORS for line in lines[::-1] if kind.search(line))
-        last = next(found, "")
+        last = next(found, "").partition(',"stacktrace":')[0]
         return say("Its log says: {line}", line=quote(last, 600)) if last else NOTHING
 
     def describe_restarts(self) -> Text:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
@@ -22,6 +23,8 @@ from clusters.core.repair import refusals
 from clusters.core.repair.copies import Comparison, DataCopy
 from clusters.core.repair.facts import Facts, MachineFacts, State, StepKind
 from clusters.core.repair.inspection import REPLACING, describe_needed_etcd, parse_minor
+from clusters.core.repair.setups import FORCED
+from clusters.core.repair.survey_scripts import Output, probe_script
 from clusters.core.text import NOTHING, Text, say
 from clusters.engine.repair.endpoints import Endpoints, SeenCluster
 from clusters.engine.repair.machines import RemoteMachine
@@ -68,15 +71,20 @@ class Observer(Closing):
         has_new_data = self._read_disks()
         origins = self._read_origins()
         served = self._read_groups(groups, origins, has_new_data=has_new_data)
-        comparison, self._is_first = self._compare(self._list_copies()), False
+        comparison = self._compare(self._list_copies())
         data = {
             (group.cluster.id, key): _summarize(group, key, copy)
             for group, copy in served
             for key in group.members
         }
         own = [self._describe(one, data, origins) for one in self.machines.values()]
+        machines = (*own, *self._list_others(data, origins))
+        if self._is_first:
+            with ThreadPoolExecutor(max(len(machines), 1)) as threads:
+                machines = tuple(threads.map(partial(self._probe, machines), machines))
+        self._is_first = False
         return Facts(
-            machines=(*own, *self._list_others(data, origins)),
+            machines=machines,
             snapshots={name: one.data for name, one in self._snapshots.items()},
             comparison=comparison,
         )
@@ -240,6 +248,27 @@ class Observer(Closing):
             restarts=restarts,
             obstacles=obstacles,
         )
+
+    def _probe(
+        self, everyone: Sequence[MachineFacts], one: MachineFacts
+    ) -> MachineFacts:
+        """Add the peers that it cannot reach or, without a shell, read its flags."""
+        if not one.has_shell:
+            cluster = self.endpoints.find(one.cluster_id)
+            if not (cluster and one.member_id in cluster.serving):
+                return one
+            words = cluster.read_arguments(one.member_id, self.endpoints.seconds)
+            return replace(one, is_forced=any(map(FORCED.search, words)))
+        peers = [peer for peer in everyone if peer is not one and peer.peer_urls]
+        script = probe_script(url for peer in peers for url in peer.peer_urls)
+        found = Output(self.machines[one.name].run(script))
+
+        def is_unreached(peer: MachineFacts) -> bool:
+            listens = peer.state in {State.ANSWERS, State.SERVES}
+            failed = found.get_all("blocked") + found.get_all("refused") * listens
+            return {*peer.peer_urls} <= {*failed}
+
+        return replace(one, unreached=tuple(m.name for m in peers if is_unreached(m)))
 
     def _require_endpoint(
         self, machine: RemoteMachine, *, answers: bool

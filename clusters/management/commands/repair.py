@@ -163,7 +163,7 @@ class Command(StandaloneCommand):
         has_password = bool(observer.endpoints.settings.user)
         self._note(
             description.list_warnings(
-                plan, facts, installers, has_password=has_password
+                plan, facts, choices.lost, installers, has_password=has_password
             )
         )
         if self._args.dry_run:
@@ -209,8 +209,8 @@ class Command(StandaloneCommand):
             facts, self._builder
         )
         self._show(output.machine_lines(machines))
-        loops = [one.restarts for one in facts.machines if one.restarts]
-        self._note(map(hide_strings, loops) if self._args.redact else loops)
+        faults = description.list_faults(facts)
+        self._note(map(hide_strings, faults) if self._args.redact else faults)
         request.require_known_members(choices, facts)
         try:
             plan = plan_repair(facts, choices)

@@ -48,6 +48,7 @@ def build_plan(plan: Plan, facts: Facts, builder: DocumentBuilder) -> dict[str, 
         "losses": losses if plan.losses or given_up else [],
         "flags": builder.plain(description.format_choice(plan)),
         "steps": list(steps),
+        "refusal": builder.text(plan.refusal),
     }
 
 
@@ -77,6 +78,7 @@ def option_lines(options: Sequence[Document]) -> Iterator[str]:
     for option in options:
         yield from ("", _("To keep the data of %s:") % option["keep"])
         yield from _loss_lines(option["losses"] or [option["loss"]])
+        yield from _loss_lines([option["refusal"]] if option.get("refusal") else [])
         yield f"    {option['flags']}"
 
 

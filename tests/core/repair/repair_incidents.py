@@ -470,7 +470,8 @@ class Incident:
         )
         if len(readable) < len(disks) or (is_unread and plan.losses and not plan.steps):
             amount = (
-                f"an unknown number of keys, and of the data that was read {amount}"
+                "an unknown number of keys. Of the data that could be read, it loses "
+                + amount
             )
         stated = str(describe_losses(plan, facts)[0])
         assert stated.startswith(f"Loses {amount}"), f"{stated} Not: {amount}"

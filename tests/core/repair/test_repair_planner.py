@@ -13,9 +13,11 @@ from clusters.core.repair.copies import (
     Difference,
     Relation,
 )
+from clusters.core.repair.description import describe_losses
 from clusters.core.repair.facts import Choices, MachineFacts, State, StepKind
 from clusters.core.repair.planner import Progress, plan_repair
 from clusters.core.repair.refusals import CHANGED, UndecidedError
+from clusters.core.repair.remote_scripts import format_cluster
 from clusters.core.text import say
 from tests.core.repair.repair_incidents import Incident, World
 
@@ -308,3 +310,42 @@ def test_either_side_of_a_cluster_that_serves_diverged_data_can_be_kept(
     m3.disk, world.quorums = replace(m3.disk, writes=((2, 0),)), [[m1, m2], [m3]]
     assert "needs your decision" in refuse(plan, world, keep=keep)
     assert list_steps(plan(world, keep=keep, given_up=frozenset(given_up))) == steps
+
+
+@pytest.mark.parametrize(
+    ("stopped", "unreached", "is_refused"),
+    [("", ("m1", "m2"), True), ("", ("m1",), False), ("12", ("m1", "m2"), False)],
+)
+def test_only_a_machine_that_reaches_none_of_its_running_peers_is_refused(
+    stopped, unreached, is_refused
+):
+    facts = change(broken(stopped, "3").look(ALL)[0], "m3", unreached=unreached)
+    if is_refused:
+        assert "network keeps m3 from m1, m2" in refuse(plan_repair, facts, Choices())
+    else:
+        assert plan_repair(facts, Choices()).names(StepKind.JOIN) == ["m3"]
+
+
+def test_an_option_says_why_it_cannot_run_and_what_may_not_have_been_acknowledged():
+    world = broken("3")
+    m3 = world.machines["m3"]
+    m3.disk = replace(m3.disk, is_readable=False)
+    facts = change(world.look(ALL)[0], "m3", obstacles={StepKind.JOIN: say("No way.")})
+    data = facts.machines[0].data
+    started = tuple(replace(one, client_urls=("url",)) for one in data.members)
+    facts = change(facts, "m1", data=replace(data, members=started))
+    with pytest.raises(UndecidedError) as caught:
+        plan_repair(facts, Choices())
+    (option,) = caught.value.options
+    assert str(option.refusal) == "This cannot run yet. m3: No way."
+    assert "never have been acknowledged" in str(describe_losses(option, facts)[-1])
+
+
+@pytest.mark.parametrize(
+    ("names", "written"),
+    [("m1 m2", "m1 m2"), ("m1 m1", "a1 a2"), ("new $(x)", "a1 a2"), ("a2 ", "a1 a2")],
+)
+def test_initial_cluster_has_the_names_that_are_plain_and_distinct(names, written):
+    pairs = zip(broken().first, [*names.split(" "), ""], strict=True)
+    found = format_cluster([replace(m, name=name) for m, name in pairs], "a3", "new")
+    assert found == "{}=m1,{}=m2,new=m3".format(*written.split())
