@@ -31,8 +31,9 @@ def survey(etcd: ExternalEtcd) -> RepairSource:
 
 
 def programs(line: str) -> list[Path]:
-    """Return what the steps ask for; etcd 3.4 has no etcdutl."""
-    own, tools = dependencies.etcd_dir(line), dependencies.etcd_dir(max(line, "3.5"))
+    """Return what the steps ask for; before 3.5.10, no etcdutl raises a revision."""
+    own = dependencies.etcd_dir(line)
+    tools = dependencies.etcd_dir(max(line[:3], "3.5"))
     return [own / "etcd", own / "etcdctl", tools / "etcdutl"]
 
 

@@ -50,6 +50,7 @@ def list_repair_scripts():
         yield from map(call, filter(inspect.ismethod, methods))
     yield survey_scripts.survey_script("etcd.service", ["/etc/a b/*", "/etc/a"])
     yield survey_scripts.detect_script()
+    yield survey_scripts.probe_script(["http://192.0.2.1:2380", "http://a b:1"])
     yield f"mark=1\n{SERVE}"
 
 

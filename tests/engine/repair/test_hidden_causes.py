@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.diagnose import read_report
 from tests.engine.repair.repair_runs import heal, kill, start, wipe
 from tests.external_repair import assert_three_voters
 from tests.up.panels import until
@@ -31,6 +32,9 @@ def test_promoted_members_are_voters_although_the_database_has_learners(operator
     assert "add --lost m2 --lost m3." in say(operator, [m1], code=3).replace(
         "m3 --lost m2", "m2 --lost m3"
     )
+    m1.machine.run("tar -czf /root/data.tgz -C /var/lib/etcd/default member")
+    m1.machine.download("/root/data.tgz", archive := operator.folder / "data.tgz")
+    assert "voter_never_started" not in read_report(str(archive))["found"]
 
     # Now the `.snap` file has them.
     m1.machine.run(f"echo ETCD_SNAPSHOT_COUNT=2 >>{SETTINGS}")
