@@ -105,6 +105,7 @@ def test_a_restart_loop_and_another_etcd_on_the_path(operator):
     with operator.start([m3], "--dry-run") as process:
         said = process.communicate()[0]
     assert "etcd keeps restarting on m3. Its log says:" in said
+    assert "stacktrace" not in said
     if process.returncode:
         flags = shlex.split(operator.read_options([m3]).popitem()[1]["flags"])
     operator.repair([m3], *flags)
