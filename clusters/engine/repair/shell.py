@@ -192,9 +192,14 @@ class _Connection:
         with suppress(subprocess.TimeoutExpired):
             self._process.wait(5)
         why = quote(self._read_said(), 800)
+        has_answered = self._is_root or b"etcdpanel-shell\n" in self._unread
         if not self._read_said():
             why = say("the command has ended. It must pass on standard input (-i).")
-        if not self._is_root and b"etcdpanel-shell\n" in self._unread:
+            if has_answered or self._route.is_ssh:
+                why = say(
+                    "the connection has ended. Check the machine and its network."
+                )
+        if has_answered and not self._is_root:
             return BackendError(
                 say("No root shell on {host}: {why}", host=self._route.host, why=why),
                 code=_FAILED,

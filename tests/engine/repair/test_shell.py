@@ -53,7 +53,7 @@ def test_it_logs_in_again_after_an_unread_stream_or_a_lost_connection(tmp_path):
     with open_shell("sh", "-c", 'echo $$ >>"$0"; exec sh', logins) as shell:
         with closing(shell.stream("cat /dev/zero")) as chunks:
             next(chunks)
-        with pytest.raises(Unavailable):
+        with pytest.raises(Unavailable, match="the connection has ended"):
             shell.run(f"kill $(tail -n 1 {logins})")
         os.kill(int(shell.run(f"tail -n 1 {logins}")), signal.SIGKILL)
         assert shell.run(f"wc -l <{logins}") == "4\n"
