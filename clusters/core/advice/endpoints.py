@@ -1,12 +1,14 @@
 """Name the causes of endpoints that fail, or that some clients cannot use."""
 
 import re
+import shlex
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from enum import Enum, auto
 from types import MappingProxyType
 from typing import NamedTuple
 
 from clusters.core.cluster_finding import Finding, Remedy, Severity
+from clusters.core.etcd.etcdctl_line import EtcdctlLine
 from clusters.core.external.endpoint_errors import (
     CHECK_INITIAL_CLUSTER,
     NOT_CONNECTED,
@@ -204,6 +206,38 @@ def judge_local_urls(members: Iterable[ExternalMember]) -> Iterator[Finding]:
             ),
             remedies=(Remedy(text=do),),
         )
+
+
+def judge_peer_urls(members: Sequence[ExternalMember]) -> Iterator[Finding]:
+    """Report a member that alone has other addresses for peers than for clients.
+
+    Each start publishes the client URLs anew, but not the peer URLs.
+    """
+    hosts = [(m, _find_ips(m.peer_urls), _find_ips(m.client_urls)) for m in members]
+    is_usual = any(peers & clients for _, peers, clients in hosts)
+    for one, peers, clients in hosts if is_usual else ():
+        if len(peers) == len(clients) == 1 and peers != clients:
+            urls = ",".join(one.peer_urls)
+            new = shlex.quote(urls.replace(min(peers), min(clients)))
+            line = EtcdctlLine.build(f"member update {one.id} --peer-urls={new}")
+            do = say("If its address has changed, update the member list.")
+            yield Finding(
+                code="peer_url_differs",
+                severity=Severity.INFO,
+                text=say(
+                    "The peer URL of {name} has another address than its client URL: "
+                    "{urls}.",
+                    name=one.name,
+                    urls=urls,
+                ),
+                cause=say("A member that the others cannot dial may still serve."),
+                remedies=(Remedy(text=do, commands=(line,)),),
+            )
+
+
+def _find_ips(urls: Iterable[str]) -> set[str]:
+    remote = (url for url in urls if not _THIS_MACHINE.fullmatch(url))
+    return {ip for url in remote for ip in re.findall(r"//([\d.]+|\[.+\]):", url)}
 
 
 def find_blocked(

@@ -15,8 +15,8 @@ from clusters.core.external.endpoint_errors import SILENT
 from clusters.core.external.member_health import NEVER_STARTED, CheckedMember
 from clusters.core.external.summary import (
     KEEP_LEFT_OUT_OFF,
+    KEEP_SIDES_APART,
     LEARNERS_ONLY,
-    SPLIT_OFF,
     ExternalCheckResult,
     is_silent,
 )
@@ -69,7 +69,7 @@ class HealthFacts:
 
 def judge_members(facts: HealthFacts, summary: HealthSummary) -> Iterator[Finding]:
     """Yield all but the findings about space, which the check-up has."""
-    if facts.check.split:
+    if facts.check.split or facts.check.sides:
         yield _split_brain(facts)
         return
     down, unlisted = find_down_members(facts), find_unlisted(facts)
@@ -136,9 +136,8 @@ def _split_brain(facts: HealthFacts) -> Finding:
         code=SPLIT_BRAIN,
         severity=Severity.CRITICAL,
         text=say("The members have split into clusters with separate data."),
-        cause=say("Old members run after a restore, or one started without its data.")
-        if facts.check.split[0] in facts.check.foreign
-        else SPLIT_OFF,
+        cause=facts.check.sides
+        or say("Old members run after a restore, or one started without its data."),
         evidence=tuple(
             say(
                 "{url}: cluster {id}, revision {revision}.",
@@ -149,7 +148,10 @@ def _split_brain(facts: HealthFacts) -> Finding:
             for answer in facts.check.answers
             if answer.report.cluster_id
         ),
-        remedies=(Remedy(text=do), SEE_STEPS),
+        remedies=(
+            *[Remedy(text=KEEP_SIDES_APART)] * bool(facts.check.sides),
+            *(Remedy(text=do), SEE_STEPS),
+        ),
     )
 
 

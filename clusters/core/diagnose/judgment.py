@@ -7,6 +7,7 @@ from clusters.core.advice.endpoints import (
     judge_blocked_urls,
     judge_gateways,
     judge_local_urls,
+    judge_peer_urls,
     judge_slow_answers,
 )
 from clusters.core.advice.members import (
@@ -73,6 +74,7 @@ def judge_cluster(seen: Observation, facts: ClusterFacts) -> Report:
     findings += judge_slow_answers(seen.slow_answers)
     findings += judge_blocked_urls(seen.blocked, seen.advertised)
     findings += judge_local_urls(seen.survey.members)
+    findings += judge_peer_urls(seen.survey.members)
     findings += judge_gateways(seen.gateways)
     measured = list(_check_measurements(seen, {one.code for one in findings}))
     findings += _adapt_items(checkup.items, seen)
@@ -99,6 +101,8 @@ def judge_cluster(seen: Observation, facts: ClusterFacts) -> Report:
         what = say("The cluster has a quorum.")
     if any(one.code in {SPLIT_BRAIN, OTHER_CLUSTER} for one in findings):
         what = say("This is only one of the clusters at these endpoints.")
+    if seen.health.sides:  # the checks assume one cluster
+        what, passed = say("The cluster has split. Each side has a quorum."), []
     return Report(
         summary=what,
         cluster_id=as_hex(seen.survey.cluster_id),

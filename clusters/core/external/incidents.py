@@ -177,7 +177,11 @@ def damaged_names(facts: ClusterHealthFacts) -> set[str]:
 
 
 def track_given_up(
-    state: str, facts: ClusterHealthFacts, previous: ClusterHealthFacts
+    state: str,
+    facts: ClusterHealthFacts,
+    previous: ClusterHealthFacts,
+    *,
+    has_sides: bool = False,
 ) -> list[str]:
     """Return the IDs of the members whose machines last ran with other data.
 
@@ -186,9 +190,10 @@ def track_given_up(
     if facts.get("found_id"):  # the other cluster is the one that was kept
         return []
     is_reset = find_conflict(state, facts) == Incident(IncidentKind.DATA_RESET)
+    is_contested = is_reset or has_sides
     return [
         key
         for key, one in facts["members"].items()
         if one["cause"] == IssueCode.FOREIGN_PROCESS
-        or (is_reset if one["serves"] else key in previous.get("given_up", ()))
+        or (is_contested if one["serves"] else key in previous.get("given_up", ()))
     ]

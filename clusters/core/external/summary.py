@@ -11,7 +11,7 @@ from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.topology import quorum
 from clusters.core.external.incidents import find_incident, repair_command
 from clusters.core.external.member_health import CheckedMember, diagnose_endpoint
-from clusters.core.external.survey import PROXY_ID, EndpointAnswer
+from clusters.core.external.survey import PROXY_ID, EndpointAnswer, find_sides
 from clusters.core.health import lost_keys
 from clusters.core.health.brief import HealthBrief, build_health_brief
 from clusters.core.health.issue import HealthIssue, IssueCode
@@ -23,13 +23,14 @@ from clusters.core.observed import NO_LEADER, MemberReport
 from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 
 LEARNERS_ONLY = "learners_only"
-SPLIT_OFF = say(
-    "The members follow different leaders and have different member lists, as after "
-    "force-new-cluster. Do not reconnect them before you have compared their data."
-)
 KEEP_LEFT_OUT_OFF = say(
     "If it was removed, or left out of a restore, keep its etcd off: with its old "
     "data, it could form a second cluster."
+)
+KEEP_SIDES_APART = say(
+    "Do not reconnect the sides before you have compared their data, and stopped etcd "
+    "on the side that you give up. Members exit when they learn that the other side "
+    "has removed them."
 )
 LOST_CREDENTIALS = HealthSummary(
     state=ClusterState.UNKNOWN,
@@ -89,18 +90,20 @@ class ExternalCheckResult:
         """The answers of other clusters that may run on this one's machines.
 
         Connecting refuses the endpoints of two clusters, so afterwards that is any.
-        One that force-new-cluster has split off keeps the ID.
         """
-        foreign = [a for a in self.foreign if self.name or self._shares_members(a)]
-        return foreign or list(filter(self._has_split_off, self.answers))
+        return [a for a in self.foreign if self.name or self._shares_members(a)]
 
-    def _has_split_off(self, answer: EndpointAnswer) -> bool:
-        """Whether it serves under its own leader, and does not list another one."""
-        own, listed = answer.report, {one.id for one in answer.report.members}
-        leaders = {one.leader_id for one in self.reports.values() if one.serves}
-        is_member = own.member_id in listed and own.cluster_id == self.known_id
-        has_leader = own.serves and own.leader_id in listed
-        return is_member and has_leader and bool(leaders - listed - {0})
+    @property
+    def sides(self) -> Text:
+        """Names the sides if the cluster has split and has kept its ID."""
+        names, sides = {m.id: m.name for m in self.members}, find_sides(self.reports)
+        each = (", ".join(sorted(names.get(k, k) for k in side)) for side in sides)
+        text = say(
+            "These members serve as separate clusters with the same ID, as after "
+            "force-new-cluster on one member: {names}.",
+            names=" | ".join(sorted(each)),
+        )
+        return text if sides else NOTHING
 
     def _shares_members(self, foreign: EndpointAnswer) -> bool:
         own = {m.id: m for r in self.reports.values() for m in r.members}.values()
@@ -148,6 +151,15 @@ def summarize_external(
     if not found.reports:
         return replace(_summarize_without_reports(found), notes=tuple(issues))
     issues = (*issues, *_endpoint_issues(found))
+    if what := found.sides:
+        return HealthSummary(
+            state=ClusterState.DEGRADED,
+            what=what,
+            do=join_sentences(say("Stop the clients."), KEEP_SIDES_APART),
+            code=IssueCode.FOREIGN_PROCESS.value,
+            commands=(repair_command(found.name),) if found.name else (),
+            notes=tuple(issues),
+        )
     if not any(report.serves for report in found.reports.values()):
         return replace(_summarize_without_reads(found), notes=tuple(issues))
     issues = (*issues, *_learner_issues(found))
@@ -310,9 +322,7 @@ def _endpoint_issues(found: ExternalCheckResult) -> Iterator[HealthIssue]:
     if foreign := found.split:
         yield HealthIssue(
             code=IssueCode.FOREIGN_PROCESS,
-            what=diagnose_endpoint(foreign[0]).why
-            if foreign[0] in found.foreign
-            else SPLIT_OFF,
+            what=diagnose_endpoint(foreign[0]).why,
             do=say(
                 "If you restored this cluster, old and restored members now run side "
                 "by side, and both may accept writes: save both, then stop one side. "

@@ -7,6 +7,7 @@ from enum import StrEnum
 from clusters.core.errors import BackendError
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.members import ExternalMember
+from clusters.core.members.split import group_serving
 from clusters.core.observed import ListedMember, MemberReport
 
 # A gRPC proxy lists itself as the only member, with this ID.
@@ -56,7 +57,8 @@ class Survey:
     """The answers of all endpoints, and the cluster that they belong to.
 
     `cluster_id` is 0 if no member answered. `reports` are those of this cluster's
-    members, by hexadecimal ID. `members` is empty if none could list them.
+    members, by hexadecimal ID. `members` is empty if none could list them. After a
+    split, it has those of all sides.
     """
 
     answers: tuple[EndpointAnswer, ...]
@@ -77,6 +79,12 @@ def is_proxy(report: MemberReport) -> bool:
     return bool(report.members) and not any(listed.id for listed in report.members)
 
 
+def find_sides(reports: Mapping[str, MemberReport]) -> list[tuple[str, ...]]:
+    """Return the serving members of each side, if one cluster ID has several."""
+    sides = group_serving(reports)
+    return sorted(sides) if len(sides) > 1 else []
+
+
 def build_survey(
     answers: Sequence[EndpointAnswer],
     expected_id: int = 0,
@@ -94,6 +102,8 @@ def build_survey(
     silent = {answer.url for answer in answers} - {url for url, _ in own}
     urls = {m.id: m.endpoint for m in known if m.endpoint in silent}
     urls |= {as_hex(report.member_id): url for url, report in reversed(own)}
+    lists = [_newest_list([by_id[key] for key in side]) for side in find_sides(by_id)]
+    everyone = [*{one.id: one for each in lists for one in each}.values()]
     members = (
         ExternalMember(
             id=as_hex(listed.id),
@@ -103,7 +113,7 @@ def build_survey(
             is_learner=listed.is_learner,
             endpoint=urls.get(as_hex(listed.id), ""),
         )
-        for listed in _newest_list([report for _, report in own])
+        for listed in everyone or _newest_list([report for _, report in own])
     )
     return Survey(
         answers=tuple(answers),

@@ -72,6 +72,8 @@ def describe_step(step: Step, plan: Plan, facts: Facts) -> Text:
 
 def describe_kept(plan: Plan, facts: Facts) -> Text:
     if not (plan.steps or plan.losses):
+        if any(_list_other_peer_urls(plan, facts)):
+            return say("The data needs no repair, but a peer URL does.")
         return say("These machines need no repair.")
     kept = say(
         "Keeps the data of {name}, at revision {revision}.",
@@ -97,6 +99,7 @@ def list_warnings(
             "The database has been full. Writes may fail until you free space, as "
             "etcdpanel diagnose shows."
         )
+    yield from _list_other_peer_urls(plan, facts)
     yield from _list_probable_deletes(plan.kept.data.fingerprint, facts)
     yield from _list_unchecked_settings(plan, facts)
     yield from _list_serving_lost(plan, facts, lost)
@@ -146,6 +149,27 @@ def _list_unchecked_settings(plan: Plan, facts: Facts) -> Iterator[Text]:
             names=", ".join(names),
             flags=refusals.format_ssh_flags(names),
         )
+
+
+def _list_other_peer_urls(plan: Plan, facts: Facts) -> Iterator[Text]:
+    """A member with a new address serves, because it dials the others itself."""
+    listed = {one.id: one.peer_urls for one in plan.kept.data.members}
+    replaced = plan.names(StepKind.RESTORE, StepKind.JOIN)
+    for one in (m for m in facts.machines if m.name not in replaced):
+        # etcd needs the setting only for its first start, and defaults to localhost.
+        own = {url.rstrip("/") for url in one.peer_urls if "//localhost:" not in url}
+        stored = {url.rstrip("/") for url in listed.get(one.member_id, ())}
+        if own and stored and own != stored:
+            urls = shlex.quote(",".join(one.peer_urls))
+            yield say(
+                "{name} advertises other peer URLs than the member list has for it, "
+                "{urls}, which the others dial. If the list is right, correct "
+                "initial-advertise-peer-urls there. If its address has changed, run "
+                "this with your connection flags: {command}",
+                name=one.name,
+                urls=", ".join(sorted(stored)),
+                command=f"etcdctl member update {one.member_id} --peer-urls={urls}",
+            )
 
 
 def _list_probable_deletes(kept: str, facts: Facts) -> Iterator[Text]:

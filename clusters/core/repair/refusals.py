@@ -139,7 +139,16 @@ def majority_runs(names: Sequence[str]) -> ConflictError:
     )
 
 
-def cut_off(name: str, peers: Sequence[str]) -> ConflictError:
+def cut_off(name: str, peers: Sequence[str], split: Sequence[str]) -> ConflictError:
+    if split:
+        return _refuse(
+            say("The network keeps the two sides apart."),
+            say(
+                "If you give up {names}, first stop etcd there. Only then open the "
+                "peer ports, and run this again.",
+                names=", ".join(split),
+            ),
+        )
     return _refuse(
         say(
             "The network keeps {name} from {names}. Neither a restart nor a rebuild "

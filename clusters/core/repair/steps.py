@@ -58,7 +58,7 @@ class StepPlanner:
             for one in self.facts.machines
             if one.data
             and (one.has_shell or one.state is State.SERVES)
-            and not self._covers(one)
+            and (not self._covers(one) or (one in self._split and self._may_serve(one)))
         )
 
     def plan(self) -> Plan:
@@ -277,12 +277,13 @@ class StepPlanner:
         restored, joined = plan.names(StepKind.RESTORE), plan.names(StepKind.JOIN)
         staying = [m for m in self._in_cluster if m.name not in joined]
         peers = [m for m in self._machines if m.name in restored] or staying
+        split = [one.name for one in self._split]
         for one in self._machines if restored or not plan.missing else ():
             is_restarted = one.name in plan.names(StepKind.START) and one.runs
             others = [m for m in peers if m is not one]
             is_cut_off = all(m.runs and m.name in one.unreached for m in others)
             if others and is_cut_off and (is_restarted or one.name in joined):
-                raise refusals.cut_off(one.name, [m.name for m in others])
+                raise refusals.cut_off(one.name, [m.name for m in others], split)
 
     def _check_versions(self, plan: Plan) -> None:
         """etcd skips no minor version, and no member joins a newer cluster."""
@@ -318,8 +319,21 @@ class StepPlanner:
             for one in self.facts.machines
             if one.cluster_id == self.kept.data.cluster_id
             and one.member_id in self._members
-            and not is_file
+            and not (is_file or self._has_split_off(one))
         ]
+
+    @cached_property
+    def _split(self) -> list[MachineFacts]:
+        """The machines that run with the kept cluster's ID, but outside of it."""
+        key = self.kept.data.cluster_id
+        own = (m for m in self._machines if key and m.cluster_id == key)
+        return [m for m in own if m.runs and m not in self._in_cluster]
+
+    def _has_split_off(self, machine: MachineFacts) -> bool:
+        """force-new-cluster has removed all the other members from its list."""
+        listed = {one.id for one in machine.data.members} if machine.data else set()
+        is_other = machine.member_id != self.kept.data.member_id
+        return is_other and listed & {*self._members} == {machine.member_id}
 
     def _covers(self, machine: MachineFacts) -> bool:
         """A member that is only behind needs no consent, since its data stays."""

@@ -148,7 +148,9 @@ def _evaluate(
         "odd": list(divergence.members),
         **unequal.as_facts(),
     }
-    facts["given_up"] = track_given_up(summary.state, facts, start.previous)
+    facts["given_up"] = track_given_up(
+        summary.state, facts, start.previous, has_sides=bool(found.sides)
+    )
     return CheckResult(
         cluster=cluster,
         start=start,

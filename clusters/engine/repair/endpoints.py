@@ -17,7 +17,7 @@ from clusters.core.external.endpoint_errors import OTHER_CLUSTER, needs_member_e
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.summary import is_silent
-from clusters.core.external.survey import EndpointAnswer, Route, Survey
+from clusters.core.external.survey import EndpointAnswer, Route, Survey, find_sides
 from clusters.core.observed import MemberReport
 from clusters.core.text import say
 from clusters.engine.backups.member_hashes import fetch_hashes, find_other_revisions
@@ -51,6 +51,12 @@ class SeenCluster:
     def get_member(self, key: str) -> ExternalMember | None:
         return next((one for one in self.survey.members if one.id == key), None)
 
+    def list_members(self, key: str) -> tuple[ExternalMember, ...]:
+        """Return those of this member's side, if the cluster has split."""
+        reports, members = self.survey.reports, self.survey.members
+        listed = {as_hex(one.id) for one in reports[key].members}
+        return tuple(m for m in members if m.id in listed or not find_sides(reports))
+
     def membership(self) -> clients.VerifiedMembership:
         """Use the leader: a follower may forward a promotion without its user."""
         serving = self.serving
@@ -77,7 +83,7 @@ class SeenCluster:
         return copy
 
     def group_by_data(self, seconds: float) -> list[frozenset[str]]:
-        """Group the serving members by their hashes; one without a hash is alone."""
+        """Group the serving members by side and hash; one without a hash is alone."""
         serving = self.serving
         if len(serving) <= 1:
             return [frozenset(serving)] * len(serving)
@@ -94,9 +100,10 @@ class SeenCluster:
             if ahead in later.reports:
                 behind = find_other_revisions(ahead, serving, later.reports)
         groups = defaultdict(set)
+        sides = {key: side for side in find_sides(serving) for key in side}
         for name, key in names.items():
             revision = serving[key].revision if key in behind else 0
-            groups[hashes.get(name, name), revision].add(key)
+            groups[hashes.get(name, name), revision, sides.get(key)].add(key)
         return list(map(frozenset, groups.values()))
 
     def _connect(self, key: str) -> tuple[MemberAccess, Callable[[], Any]]:
@@ -154,11 +161,15 @@ class Endpoints:
     def list_foreign(self, cluster_id: str) -> list[str]:
         """Return the URLs at which another cluster serves, or could not be asked."""
         asked = {"", *(one.id for one in self.clusters)}
+        sides = [s for c in self.clusters for s in find_sides(c.serving)[1:]]
         return [
             one.url
             for one in self.answers
-            if (found := as_hex_or_empty(one.report.cluster_id)) != cluster_id
-            and (found not in asked or (found and one.report.serves))
+            if any(as_hex(one.report.member_id) in side for side in sides)
+            or (
+                (found := as_hex_or_empty(one.report.cluster_id)) != cluster_id
+                and (found not in asked or (found and one.report.serves))
+            )
         ]
 
     def observe(self, cluster: SeenCluster) -> Observation:

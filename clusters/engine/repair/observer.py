@@ -327,7 +327,7 @@ def _summarize(group: _Group, key: str, copy: OpenCopy | None) -> DataCopy:
         version=min(parse_minor(one.version) for one in cluster.serving.values()),
         cluster_id=cluster.id,
         member_id=key,
-        members=cluster.survey.members,
+        members=cluster.list_members(key),
         alarms=cluster.read_alarms(),
     )
 

@@ -84,6 +84,7 @@ class Runner:
             raise BackendError(
                 text, code="repair_unverified", advice=diagnose
             ) from error
+        self._require_one_cluster()
         revision = max(one.revision for one in cluster.serving.values())
         is_equal = len(cluster.group_by_data(self._observer.endpoints.seconds)) == 1
         if not is_equal or revision < self._confirmed.kept.data.revision:
@@ -95,7 +96,6 @@ class Runner:
                     "compare them."
                 ),
             )
-        self._require_one_cluster()
         return [one.name for one in cluster.survey.members if one.id in cluster.serving]
 
     def _require_one_cluster(self) -> None:

@@ -92,6 +92,43 @@ def test_old_members_that_serve_are_a_split_brain_whose_data_is_compared(order):
     assert step_names(report) == [CONFLICT_STEPS]
 
 
+def with_list(answer, *ids, **changes):
+    members = tuple(one for one in answer.report.members if one.id in ids)
+    return replace(answer, report=replace(answer.report, members=members, **changes))
+
+
+@pytest.mark.parametrize("index", [0, 99])
+def test_sides_with_one_cluster_id_are_a_split_brain_of_all_machines(index):
+    alone = with_list(serving(3, 7, 3), 3, raft_index=index)
+    report = diagnose(serving(1, 7, 3), serving(2, 7, 3), alone)
+    (finding,) = report.findings
+    assert (finding.code, finding.severity) == ("split_brain", "critical")
+    assert str(finding.cause).endswith("m1, m2 | m3.")
+    assert "has split" in str(report.summary)
+    assert report.repairs[0].command.count("--ssh") == 3
+
+
+@pytest.mark.parametrize(("size", "ahead"), [(2, [1]), (3, [1, 2]), (4, [1, 2, 3])])
+def test_a_member_that_is_being_added_or_removed_is_no_split_brain(size, ahead):
+    others = [with_list(serving(number, 7, size), *ahead) for number in ahead]
+    report = diagnose(*others, serving(size, 7, size))
+    assert "split_brain" not in {one.code for one in report.findings}
+
+
+@pytest.mark.parametrize(("moved", "notes"), [({3}, 1), ({1, 2, 3}, 0)])
+def test_a_peer_address_is_doubted_unless_peers_have_their_own_network(moved, notes):
+    answer = serving(1, 7, 3)
+    members = tuple(
+        replace(m, peer_urls=(f"http://127.0.1.{m.id}:2380",)) if m.id in moved else m
+        for m in answer.report.members
+    )
+    report = diagnose(replace(answer, report=replace(answer.report, members=members)))
+    cures = [one.remedies[0].commands[0] for one in report.findings]
+    assert (
+        cures == ["etcdctl member update 3 --peer-urls=http://127.0.0.3:2380"] * notes
+    )
+
+
 def test_a_full_database_has_advice_about_a_missing_member():
     one, url = serving(1, 7, 3), "http://127.0.0.3:2379"
     full = replace(one.report, db_size=2**30, quota=2**30, alarms=("NOSPACE",))

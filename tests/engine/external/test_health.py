@@ -24,6 +24,7 @@ from clusters.models import (
 )
 from clusters.models.history import load_history
 from clusters.queries import ClusterPage
+from clusters.queries.external.repair_commands import repair_commands
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
 from tests.engine.external.rows import store_external
@@ -279,3 +280,23 @@ def test_a_restore_with_a_bumped_revision_is_noticed(
         actions.accept_cluster_id(ACTOR, "prod")
         for _ in range(3):
             assert not await_state("prod", "healthy").went_back
+
+
+def test_a_member_that_was_forced_to_serve_alone_is_a_second_cluster(tmp_path):
+    with running_etcd(tmp_path, 3) as etcd:
+        store_external("prod", etcd.settings)
+        await_state("prod", "healthy")
+        alone = etcd.members[2]
+        alone.kill()
+        unknown = f"--listen-peer-urls=http://127.0.0.1:{free_port()}"
+        alone.flags += ["--force-new-cluster", unknown]
+        alone.start()
+        page = check_until("prod", lambda page: "separate" in page.verdict.what)
+        assert (page.verdict.state, len(page.members)) == ("degraded", 3)
+        steps = repair_commands("prod")
+        assert (steps.incident, steps.command.count("--ssh")) == ("two_clusters", 3)
+        assert "Do not reconnect" in " ".join(steps.notes)
+
+        alone.kill()
+        check_until("prod", lambda page: "separate" not in page.verdict.what)
+        assert "Keep etcd off on node-3" in repair_commands("prod").notes[0]

@@ -237,7 +237,7 @@ def test_a_member_that_has_split_off_with_the_same_id_is_another_cluster(backup)
     )
     found = repair_commands("a")
     assert (found.incident, list_machines(found)) == ("two_clusters", [*NAMES])
-    assert "different leaders" in found.notes[0]
+    assert "separate clusters" in found.notes[0]
 
 
 def test_a_member_that_is_cut_off_is_not_rebuilt(backup):
