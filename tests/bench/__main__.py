@@ -102,6 +102,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "analysis-sample": analysis_sample.measure,
     "remote": remote.measure,
     "pages": pages.measure,
+    "cluster-list": pages.measure_list,
     "pages-postgres": postgres_pages.measure,
     "patches": patches.measure,
     "idle": idle.measure,

@@ -11,6 +11,7 @@ import uuid
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass
 from datetime import timedelta
+from pathlib import Path
 
 import django
 
@@ -76,11 +77,11 @@ class Fleet:
     def specs(self) -> Iterator[ClusterSpec]:
         return map(self.spec, range(self.clusters))
 
-    def seed(self, environment: Mapping[str, str]) -> str:
+    def seed(self, environment: Mapping[str, str], checkout: Path | str = ROOT) -> str:
         """Create the database, and return the key of a logged-in session."""
         return subprocess.run(
             [sys.executable, "-m", "tests.bench.fleet", self.argument()],
-            cwd=ROOT,
+            cwd=checkout,
             env=environment,
             stdout=subprocess.PIPE,
             text=True,

@@ -26,22 +26,25 @@ def scratch(kind: str) -> Iterator[Path]:
 
 @contextlib.contextmanager
 def running(
-    prepare: Callable[[Panel], None] = lambda _: None, **environment: str
+    prepare: Callable[[Panel], None] = lambda _: None,
+    checkout: Path | str = ROOT,
+    **environment: str,
 ) -> Iterator[tuple[Panel, PanelApi]]:
     with scratch("home") as folder:
         panel = Panel(folder / "var", free_port(), **environment)
+        panel.prefix = ("env", f"--chdir={checkout}")
         try:
             prepare(panel)
             panel.start()
-            yield panel, PanelApi(panel.port, _token(panel))
+            yield panel, PanelApi(panel.port, _token(panel, checkout))
         finally:
             stop(panel)
 
 
-def _token(panel: Panel) -> str:
+def _token(panel: Panel, checkout: Path | str) -> str:
     made = subprocess.run(
         [sys.executable, "manage.py", "create_token", "--user", ADMIN, "--name", "b"],
-        cwd=ROOT,
+        cwd=checkout,
         env=panel.environment,
         capture_output=True,
         text=True,

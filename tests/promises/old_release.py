@@ -11,9 +11,9 @@ from tests import dependencies
 from tests.up.panels import Panel
 
 
-def check_out(commit: str, folder: Path) -> Path:
+def check_out(commit: str, folder: Path, without=("tests", "docs")) -> Path:
     """Unpack the commit from this repository's history into the folder."""
-    command = ["git", "archive", commit, "--", ".", ":!tests", ":!docs"]
+    command = ["git", "archive", commit, "--", ".", *(f":!{n}" for n in without)]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
     missing = f"the commit {commit} is not in this checkout"
     archive = dependencies.require(

@@ -11,12 +11,14 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from http import HTTPStatus
 from http.client import HTTPConnection
+from pathlib import Path
 from typing import Any
 
 import psutil
 
 from clusters.etcd.compat import etcdrpc, open_client
 from tests import dependencies
+from tests.bench import baseline, pairs
 from tests.bench.outcome import Outcome
 from tests.bench.panel import running, scratch
 from tests.bench.rest import TIMEOUT, PanelApi
@@ -24,18 +26,44 @@ from tests.external_etcd import running_etcd
 from tests.up.panels import Panel, until
 
 KEYS = int(os.environ.get("BENCH_RESTORE_KEYS") or 1_000_000)
+COMPARE_TARGET, RESTORE_TARGET = 0.55, 0.7
 _VALUE = b"v" * 380
 _KEYS_PER_TXN = 2000
 _FLAGS = (f"--max-txn-ops={_KEYS_PER_TXN}", "--unsafe-no-fsync")
 
 
-def measure(_count: int) -> list[Outcome]:
-    """Measure once, since a second comparison would reuse the snapshot's index."""
+def measure(count: int) -> list[Outcome]:
+    restores = baseline.measure_pairs(count, _compare_and_restore)
+    parts = [pair.parts for pair in restores]
+    comparisons = [
+        pairs.Pair(ours=one["compare"], theirs=one["compare (reference)"])
+        for one in parts
+    ]
+    peak = max(one["MiB"] for one in parts)
+    note = f"{KEYS:,} keys, a snapshot of {parts[0]['MB']:.0f} MB"
+    return [
+        baseline.judge("compare a snapshot", COMPARE_TARGET, comparisons, note),
+        baseline.judge("restore all its keys", RESTORE_TARGET, restores, note),
+        Outcome(
+            figure="memory meanwhile",
+            target=None,
+            unit="MiB",
+            median=peak,
+            least=min(one["MiB"] for one in parts),
+            most=peak,
+            count=count,
+            notes=["the peak of the largest process"],
+        ),
+    ]
+
+
+def _compare_and_restore(checkout: Path) -> pairs.Timed:
+    """Use a new panel, since a second comparison would reuse the snapshot's index."""
     binaries = dependencies.etcd_dir("3")
     with (
         scratch("key-restore") as folder,
         running_etcd(folder / "etcd", 1, binaries.name, flags=_FLAGS) as etcd,
-        running(ETCDPANEL_ETCD_DIRS=str(binaries)) as (panel, api),
+        running(checkout=checkout, ETCDPANEL_ETCD_DIRS=str(binaries)) as (panel, api),
         open_client("127.0.0.1", int(etcd.urls[0].split(":")[2]), TIMEOUT) as client,
     ):
         api.usable_host("local")
@@ -54,12 +82,8 @@ def measure(_count: int) -> list[Outcome]:
             body = {"prefix": "/big/", "revision": revision}
             restored, _ = api.timed(f"{path}restore-keys/", body)
         assert api.rest.get("/clusters/big/keys/count/?prefix=/big/")["count"] == KEYS
-    note = f"{KEYS:,} keys, a snapshot of {snapshot['size'] / 1e6:.0f} MB"
-    return [
-        _report("compare a snapshot", compared, "s", note),
-        _report("restore all its keys", restored, "s", note),
-        _report("memory meanwhile", max(peaks), "MiB", "of the largest process"),
-    ]
+    parts = {"compare": compared, "MiB": max(peaks), "MB": snapshot["size"] / 1e6}
+    return restored, parts
 
 
 def _fill(client: Any) -> None:
@@ -106,10 +130,3 @@ def _peak_memory(panel: Panel) -> Iterator[list[float]]:
     finally:
         done.set()
         thread.join()
-
-
-def _report(figure: str, value: float, unit: str, note: str) -> Outcome:
-    numbers = {"median": value, "least": value, "most": value}
-    return Outcome(
-        figure=figure, target=None, unit=unit, count=1, notes=[note], **numbers
-    )

@@ -8,14 +8,17 @@ import os
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
 from typing import Any
 
 from clusters.core.keyspace.encoding import prefix_end
 from clusters.core.keyspace.limits import PAGE_SIZE
 from clusters.etcd.compat import etcdrpc, open_client
+from etcdpanel.home import ROOT
 from etcdpanel.up.api_client import ProblemError
 from tests import dependencies
-from tests.bench import pairs
+from tests.bench import baseline, pairs
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
 from tests.bench.rest import TIMEOUT, PanelApi
@@ -24,20 +27,20 @@ from tests.up.panels import Panel, until
 
 KEYS = int(os.environ.get("BENCH_KEYS") or 1_000_000)
 ALLOWANCE_SECONDS, FACTOR = 0.05, 2
-MAX_GROWTH_MIB = 20
+MAX_GROWTH_MIB, FOLDERS_TARGET = 20, 0.4
 _KEYS_PER_FOLDER = KEYS // PAGE_SIZE
 _KEYS_PER_TXN = 5000
 _FLAGS = (f"--max-txn-ops={_KEYS_PER_TXN}", "--unsafe-no-fsync")
 
 
 @contextmanager
-def large_cluster() -> Iterator[tuple[Panel, PanelApi, Any, Any]]:
+def large_cluster(checkout: Path = ROOT) -> Iterator[tuple[Panel, PanelApi, Any, Any]]:
     """Yield a panel with the external cluster `big`, its client and its server."""
     binaries = dependencies.etcd_dir("3")
     with (
         scratch("keys") as folder,
         running_etcd(folder / "etcd", 1, binaries.name, flags=_FLAGS) as etcd,
-        running(ETCDPANEL_ETCD_DIRS=str(binaries)) as (panel, api),
+        running(checkout=checkout, ETCDPANEL_ETCD_DIRS=str(binaries)) as (panel, api),
     ):
         api.usable_host("local")
         # Connected while empty, so that its first snapshot does not slow the pages.
@@ -58,6 +61,7 @@ def measure(count: int) -> list[Outcome]:
             _compare("folders", count, api, "/", lambda: _list_folders(client)),
         ]
         after = resident_mib(panel)
+        outcomes.append(_compare_folders_with_baseline(count, api))
     growth = max(after[pid] - before[pid] for pid in before.keys() & after.keys())
     memory = Outcome(
         figure="pages of keys, memory growth",
@@ -94,26 +98,35 @@ def _key(number: int) -> bytes:
     return b"/big/folder-%03d/key-%07d" % (number // _KEYS_PER_FOLDER, number)
 
 
+def _list_page(api: PanelApi, separator: str, _number: int) -> pairs.Timed:
+    began = time.monotonic()
+    page = api.rest.get(f"/clusters/big/keys/?prefix=/big/&separator={separator}")
+    listed = len(page["results"])
+    while listed < PAGE_SIZE:  # on a busy machine, a page ends after 5 seconds
+        page = api.rest.get(page["next"].removeprefix("/api/v1"))
+        listed += len(page["results"])
+    took = time.monotonic() - began
+    assert page["total"] == KEYS
+    return took, {}
+
+
+def _compare_folders_with_baseline(count: int, api: PanelApi) -> Outcome:
+    with baseline.checked_out() as code, large_cluster(code) as (_, earlier, _, _):
+        ours, theirs = partial(_list_page, api, "/"), partial(_list_page, earlier, "/")
+        found = pairs.measure_pairs(count, ours, theirs)
+    return baseline.judge("100 folders", FOLDERS_TARGET, found, f"{KEYS:,} keys")
+
+
 def _compare(
     layout: str, count: int, api: PanelApi, separator: str, script: Callable[[], None]
 ) -> Outcome:
-    def by_panel(_: int) -> pairs.Timed:
-        began = time.monotonic()
-        page = api.rest.get(f"/clusters/big/keys/?prefix=/big/&separator={separator}")
-        listed = len(page["results"])
-        while listed < PAGE_SIZE:  # on a busy machine, a page ends after 5 seconds
-            page = api.rest.get(page["next"].removeprefix("/api/v1"))
-            listed += len(page["results"])
-        took = time.monotonic() - began
-        assert page["total"] == KEYS
-        return took, {}
-
     def by_script(_: int) -> pairs.Timed:
         began = time.monotonic()
         script()
         took = time.monotonic() - began
         return ALLOWANCE_SECONDS + FACTOR * took, {"script": took}
 
+    by_panel = partial(_list_page, api, separator)
     ratios = pairs.ratios_of(pairs.measure_pairs(count, by_panel, by_script))
     script_seconds = ratios["parts"]["script (reference)"]
     notes = [f"{KEYS:,} keys; reference: 50 ms + 2 × {script_seconds:.3f} s"]

@@ -11,16 +11,17 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
 from http.client import HTTPConnection
+from pathlib import Path
 
 from etcdpanel.home import ROOT
-from tests.bench import pairs
+from tests.bench import baseline, pairs
 from tests.bench.fleet import Fleet
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import scratch
 from tests.ports import free_port
 from tests.up.panels import Panel, until
 
-TARGET = 1.2
+TARGET, LIST_TARGET = 1.2, 0.65
 FEW, MANY, HOSTS = 100, 10_000, 100
 PAGES = {"list": "/", "cluster": "/clusters/fleet-50/", "create": "/clusters/new/"}
 REQUESTS = 7  # for each side of a pair
@@ -42,6 +43,17 @@ def measure(count: int) -> list[Outcome]:
         ]
 
 
+def measure_list(count: int) -> list[Outcome]:
+    """Compare the cluster list, which shows 50 rows, with the baseline's."""
+    with (
+        baseline.checked_out() as checkout,
+        web_process(FEW, HOSTS) as (_, ours),
+        web_process(FEW, HOSTS, checkout) as (_, theirs),
+    ):
+        found = compare(count, PAGES["list"], ours, theirs)
+    return [baseline.judge("the cluster list", LIST_TARGET, found)]
+
+
 def compare(
     count: int, path: str, ours: Get, theirs: Get, requests: int = REQUESTS
 ) -> list[pairs.Pair]:
@@ -54,12 +66,12 @@ def compare(
 
 @contextmanager
 def web_process(
-    clusters: int, hosts: int, **environment: str
+    clusters: int, hosts: int, checkout: Path | str = ROOT, **environment: str
 ) -> Iterator[tuple[Panel, Get]]:
     with scratch("pages") as folder:
         panel = Panel(folder / "var", free_port(), **environment)
         fleet = Fleet(clusters=clusters, hosts=hosts, folder=str(folder))
-        cookie = {"Cookie": f"sessionid={fleet.seed(panel.environment)}"}
+        cookie = {"Cookie": f"sessionid={fleet.seed(panel.environment, checkout)}"}
 
         def get(path: str) -> float:
             with closing(HTTPConnection("127.0.0.1", panel.port, timeout=120)) as wire:
@@ -78,7 +90,7 @@ def web_process(
         command = [sys.executable, "-m", "uvicorn", "etcdpanel.asgi:application"]
         command += ["--port", str(panel.port), "--lifespan", "off", "--ws", "none"]
         command += ["--log-level", "warning"]
-        with subprocess.Popen(command, cwd=ROOT, env=panel.environment) as web:
+        with subprocess.Popen(command, cwd=checkout, env=panel.environment) as web:
             try:
                 until(is_up)
                 yield panel, get

@@ -18,7 +18,7 @@ class Operator:
 
     def __init__(self, etcd, machines, folder):
         self.etcd, self.folder, self.acknowledged = etcd, folder, set()
-        self._temporary = machines.folder
+        self._temporary, self.checkout = machines.folder, ROOT
         (folder / "config").write_text(
             f"IdentityFile {machines.key_file}\nUserKnownHostsFile {folder}/hosts\n"
             "StrictHostKeyChecking accept-new\nBatchMode yes\nUser admin\n"
@@ -57,7 +57,7 @@ class Operator:
             [sys.executable, "-m", "etcdpanel", "repair", *flags],
             env=os.environ
             | {"LC_ALL": "C.UTF-8", "PATH": path, "TMPDIR": str(self._temporary)},
-            cwd=ROOT,
+            cwd=self.checkout,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
