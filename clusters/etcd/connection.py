@@ -9,9 +9,10 @@ from typing import Literal
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import MemberAccess, Trust, Tunnel
 from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.members.stalled_join import JoinState
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.observed import NO_FORWARDING, NO_TUNNEL, ListedMember, MemberReport
-from clusters.etcd import peers
+from clusters.etcd import joining, peers
 from clusters.etcd.auth_detection import probe_auth_enabled
 from clusters.etcd.auth_store import AuthStore, EtcdAuthStore
 from clusters.etcd.certificates import read_served_certificate
@@ -73,6 +74,14 @@ class Connection(ABC):
     ) -> tuple[ListedMember, ...]:
         """Return the list on a member's peer port, which needs no quorum; or none."""
         return ()
+
+    def probe_join(self, member: str, member_id: int) -> JoinState:
+        """Return how far a new member has come; never raise."""
+        return joining.probe_join(
+            self.access(member),
+            member_id,
+            lambda: self.list_local_members(member, _PEER_SECONDS),
+        )
 
     def check_route(self, member: str) -> None:
         """Raise BackendError if the member needs a tunnel that its host refuses.

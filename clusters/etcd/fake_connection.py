@@ -9,6 +9,7 @@ from clusters.core.errors import BackendError
 from clusters.core.etcd.access import MemberAccess, Trust
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.health.write_blockers import NOSPACE, Alarm
+from clusters.core.members.stalled_join import JoinState
 from clusters.core.observed import ListedMember, MemberReport, MemberVersions
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED
 from clusters.etcd.auth_store import AuthStore
@@ -69,6 +70,13 @@ class FakeConnection(Connection):
             return bool(call_fake(socket_path, "peer_answers", address))
         except BackendError:
             return True
+
+    def probe_join(self, member: str, member_id: int) -> JoinState:  # noqa: ARG002
+        socket_path, address = self._target(member)
+        try:
+            return JoinState[call_fake(socket_path, "join_state", address)]
+        except BackendError:
+            return JoinState.PENDING
 
     def served_certificate(self, member: str, port: Port, seconds: float) -> str:  # noqa: ARG002
         socket_path, address = self._target(member)

@@ -83,12 +83,19 @@ def query_peer_port(
     """Return the cluster ID and member list from a peer port; (0, ()) on failure."""
     try:
         response = http_get(endpoint, "/members", seconds, trust)
-        rows = json.loads(response.body)
-        return int(response.headers["x-etcd-cluster-id"], 16), tuple(
-            map(_parse_member, rows)
-        )
-    except (OSError, ValueError, LookupError, TypeError):
+        cluster_id = int(response.headers["x-etcd-cluster-id"], 16)
+    except (OSError, ValueError, LookupError):
         return 0, ()
+    members = parse_peer_members(response.body)
+    return cluster_id if members else 0, members
+
+
+def parse_peer_members(body: str | bytes) -> tuple[ListedMember, ...]:
+    """Return the members in a peer port's answer to /members; none if it is invalid."""
+    try:
+        return tuple(map(_parse_member, json.loads(body)))
+    except (ValueError, LookupError, TypeError):
+        return ()
 
 
 def _check_health(fetch: _Fetch) -> tuple[bool, tuple[str, ...]]:

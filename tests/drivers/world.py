@@ -111,6 +111,10 @@ class World:
         """Make the instance's etcd hang until it is restarted."""
         self._send_control("freeze", instance)
 
+    def hold_joins(self, state: str) -> None:
+        """Let new members report the JoinState of that name until they restart."""
+        self._send_control("hold_joins", state)
+
     def damage(self, instance: str) -> None:
         """Damage the WAL in the instance's volume, which fails every later start."""
         self._send_control("damage", instance)

@@ -61,6 +61,7 @@ REPLACEMENT_STEPS = {
     StepKind.CHECK_MEMBER,
     StepKind.LEAVE_CLUSTER,
     StepKind.JOIN_CLUSTER,
+    StepKind.RESTART_STALLED_LEARNER,
     StepKind.PROMOTE_MEMBER,
 }
 CHANGE_BY_STEP = {
@@ -204,6 +205,7 @@ def get_scenario_key(kind):
     """
     groups = (REGISTRY_STEPS, DNS_STEPS, REPLACEMENT_STEPS, REMOVAL_STEPS)
     alone = {StepKind.REMOVE_OLD_DATA, StepKind.AWAIT_MEMBER, StepKind.CHECK_PATHS}
+    alone.add(StepKind.RESTART_STALLED_LEARNER)
     kind = StepKind.AWAIT_MEMBER if kind == StepKind.CHECK_LISTED else kind
     own = kind if kind in alone else None
     return own, CHANGE_BY_STEP.get(kind), *(kind in group for group in groups)
@@ -303,6 +305,8 @@ class FailpointRuns:
             verbs = ("stop", "remove", "create", "start")
             calls = ((f"{v}_instance", f"…-etcd{n}") for v in verbs for n in (1, 2, 3))
             return Counter((*call, "done") for call in calls)
+        if self.kind == StepKind.RESTART_STALLED_LEARNER:
+            return Counter([("start_instance", "…-etcd2", "done")])
         if self.is_rotation:
             return Counter(("put_files", f"…-etcd{n}", "done") for n in (1, 2, 3))
         return Counter([("remove_instance", "…-etcd1", "done")] if self.is_move else [])
@@ -350,6 +354,8 @@ class FailpointRuns:
         self.world.add_instance(FOREIGN_NAME)
         if self.kind in REGISTRY_STEPS:
             self.create_store()
+        if self.kind == StepKind.RESTART_STALLED_LEARNER:
+            self.world.hold_joins("STALLED")
 
     def _ask_for(self, name):
         for image in (*IMAGES, DNS_IMAGE):

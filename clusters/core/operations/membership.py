@@ -100,12 +100,14 @@ _OTHER_MEMBER_STEPS = frozenset(
         StepKind.INSTALL_TLS,
         StepKind.JOIN_CLUSTER,
         StepKind.PROMOTE_MEMBER,
+        StepKind.RESTART_STALLED_LEARNER,
         StepKind.RESTORE_DATA,
         StepKind.SET_RESTART_POLICY,
         StepKind.UNSET_RESTART_POLICY,
         StepKind.UPDATE_PEER_URL,
     }
 )
+_JOINING = (StepKind.RESTART_STALLED_LEARNER, StepKind.PROMOTE_MEMBER)
 _TAKING_DOWN = (Milestone.STOPPED, Milestone.LEFT)
 _OPEN = {"queued": MilestoneState.PENDING, "running": MilestoneState.WAITING}
 
@@ -180,8 +182,8 @@ def _find_milestones(
     for step in turn:
         if step.kind in table:
             found.setdefault(table[step.kind], _get_state(name, step))
-        elif step.kind == StepKind.PROMOTE_MEMBER and not step.is_done:
-            found[Milestone.JOINED] = _get_state(name, step)
+        elif step.kind in _JOINING and not step.is_done:
+            found.setdefault(Milestone.JOINED, _get_state(name, step))
     return {
         milestone: found[milestone] for milestone in Milestone if milestone in found
     }

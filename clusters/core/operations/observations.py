@@ -1,11 +1,13 @@
 """What a step saw of the members, in the form in which it is stored with the step."""
 
 from collections.abc import Mapping
-from typing import Any, TypedDict
+from typing import Any, Literal, TypedDict
 
 from clusters.core.etcd.topology import quorum
 from clusters.core.observed import MemberReport
 from clusters.core.text import NOTHING, Text
+
+RestartStage = Literal["stop", "start"]
 
 
 class StepObservation(TypedDict, total=False):
@@ -24,6 +26,8 @@ class StepObservation(TypedDict, total=False):
     problems: dict[str, dict[str, Any]]
     # Seconds into the step when the members' logs were last read
     diagnosed_at: float
+    # The call that the restart of a stalled learner has reached
+    restart: RestartStage
 
 
 def summarize_reports(reports: Mapping[str, MemberReport]) -> StepObservation:

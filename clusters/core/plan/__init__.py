@@ -53,6 +53,7 @@ class StepKind(StrEnum):
     REMOVE_UNKNOWN_MEMBER = "remove_stranger"
     LEAVE_CLUSTER = "leave_cluster"
     JOIN_CLUSTER = "join_cluster"
+    RESTART_STALLED_LEARNER = "restart_stalled_learner"
     PROMOTE_MEMBER = "promote_member"
     AWAIT_MEMBER = "await_member"
     AWAIT_CLIENTS = "await_clients"

@@ -32,6 +32,9 @@ def join_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
         yield member_step(member, StepKind.JOIN_CLUSTER, cause)
     yield member_step(member, StepKind.CREATE_MEMBER, say("does not exist yet"))
     yield member_step(member, StepKind.START_MEMBER, say("not running yet"))
+    if member.waits_to_join:
+        cause = say("etcd can wait 7 s before it answers clients")
+        yield member_step(member, StepKind.RESTART_STALLED_LEARNER, cause)
     yield from promotion_steps(spec, member)
 
 

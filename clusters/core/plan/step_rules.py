@@ -334,6 +334,9 @@ STEPS: dict[str, StepRules] = {
         needs=(*_CHECKED, *_every(StepKind.START_MEMBER, StepKind.JOIN_NETWORK)),
         needs_all_hosts=True,
     ),
+    StepKind.RESTART_STALLED_LEARNER: StepRules(
+        say("Restart {name} if its join stalls"), _QUORUM
+    ),
     StepKind.PROMOTE_MEMBER: StepRules(
         say("Promote {name} once it has caught up"),
         _QUORUM,

@@ -142,12 +142,18 @@ class Inspection(Output):
     @property
     def version(self) -> tuple[int, ...]:
         """That of the etcd that the machine starts, if it is known."""
-        own = (
-            one
-            for one in self.get_all("etcd")
-            if one.endswith(f" {self.setup.program}")
-        )
-        return parse_minor(self.setup.image or next(own, ""))
+        return parse_minor(self.setup.image or self._own_program)
+
+    @property
+    def release(self) -> str:
+        """The full version of the program that the machine starts, if it is known."""
+        found = re.search(r"Version: (\S+)", self._own_program)
+        return found[1] if found else ""
+
+    @property
+    def _own_program(self) -> str:
+        shown = self.get_all("etcd")
+        return next((o for o in shown if o.endswith(f" {self.setup.program}")), "")
 
     @property
     def runs(self) -> bool:

@@ -19,7 +19,7 @@ from clusters.core.repair.restore_scripts import (
     subshell,
 )
 from clusters.core.repair.restore_targets import INSTALLERS, STOPPED_POD
-from clusters.core.repair.setups import PEERS, Setup
+from clusters.core.repair.setups import PEERS, Setup, parse_document
 from clusters.core.repair.survey_scripts import BEGIN
 from clusters.core.repair.unit_files import BINARY
 
@@ -100,6 +100,12 @@ for folder in $PATH "${program%/*}"; do
   ! "$folder/etcdutl" snapshot restore --help 2>&1 | grep -q bump-revision ||
     show tools "$folder"
 done; unset IFS"""
+_CURL = "curl -q --silent --globoff --noproxy '*' --proto =http,https --max-time 1"
+_PEER_FILES = {
+    "--cacert": "trusted-ca-file",
+    "--cert": "cert-file",
+    "--key": "key-file",
+}
 # `systemctl disable` would also delete a unit that is itself a link.
 _LINKS = '/etc/systemd/system/*.wants/"$unit" /etc/systemd/system/*.requires/"$unit"'
 _IS_ENABLED = f'is_enabled() {{ [ -n "$(ls -d {_LINKS} 2>/dev/null)" ]; }}'
@@ -241,6 +247,33 @@ class MachineScripts:
         if unit := self.setup.unit:
             return f"journalctl --no-pager --lines=200 --unit={quote(unit.name)}"
         return "tail -qn 200 /var/log/pods/kube-system_etcd-*/etcd/*.log"
+
+    def list_members(self) -> str:
+        """Print the list on the member's own peer port, or nothing.
+
+        The machine asks, because only it is sure to have a route and a certificate.
+        """
+        tls = {name: self._get_peer_file(key) for name, key in _PEER_FILES.items()}
+        words = (word for name, path in tls.items() if path for word in (name, path))
+        url = f"{self.setup.get(PEERS).partition(',')[0]}/members"
+        return subshell(f"{_CURL} {join((*words, '--url', url))} || true")
+
+    def _get_peer_file(self, key: str) -> str:
+        document = parse_document(self.files.get(self.setup.config)) or {}
+        section = document.get("peer-transport-security")
+        if isinstance(section, dict):
+            return str(section.get(key) or "")
+        return self.setup.get(f"peer-{key}")
+
+    def restart(self, member_id: str) -> str:
+        """Restart the unit, which stays enabled, if it has this member's data."""
+        return self._changing(
+            'read_ids "$wal"',
+            f'[ "$own_id" = {quote(member_id)} ] || fail "{CHANGED}"',
+            "trap '' HUP INT TERM PIPE",
+            'systemctl stop -- "$unit" || true',
+            'systemctl start --no-block -- "$unit"',
+        )
 
     def stop(self, cluster_id: str, *, was_running: bool) -> str:
         """Stop etcd, and keep it off at boot."""

@@ -13,6 +13,7 @@ from clusters.backups.database_file import StageProgress
 from clusters.backups.private_copy import PrivateCopy
 from clusters.core.closing import Closing
 from clusters.core.errors import BackendError, Unavailable
+from clusters.core.observed import ListedMember
 from clusters.core.repair import refusals
 from clusters.core.repair.inspection import (
     Inspection,
@@ -32,6 +33,7 @@ from clusters.core.repair.survey_scripts import Output, detect_script, survey_sc
 from clusters.core.repair.unit_files import Files
 from clusters.core.text import NOTHING, Text, join_sentences, quote, say
 from clusters.engine.repair.shell import Shell
+from clusters.etcd.unauthenticated import parse_peer_members
 
 _KUBESPRAY = "/etc/etcd.env"
 _ERRORS = (
@@ -121,6 +123,10 @@ class RemoteMachine(Closing):
     def run(self, script: str, data: Iterable[bytes] = ()) -> str:
         with self._naming():
             return self.shell.run(script, data)
+
+    def list_local_members(self) -> tuple[ListedMember, ...]:
+        """Return the member list of its running etcd; none if that cannot be read."""
+        return parse_peer_members(self.run(self.scripts.list_members()))
 
     def read_last_error(self) -> Text:
         """Return the last line of etcd's log that looks like an error."""

@@ -97,6 +97,11 @@ class Observer(Closing):
         """Return the data of a stopped machine, or a snapshot."""
         return self._snapshots.get(name) or self._disks[name]
 
+    def find_endpoint(self, machine: RemoteMachine) -> str:
+        """Return an endpoint that leads to the machine, preferably its client URL."""
+        urls = (u for u in self.endpoints.settings.endpoints if _leads_to(u, machine))
+        return max(urls, key=machine.seen.client_urls.__contains__, default="")
+
     def close(self) -> None:
         for copy in (*self._origins.values(), *self._served.values()):
             copy.close()
@@ -274,8 +279,7 @@ class Observer(Closing):
         self, machine: RemoteMachine, *, answers: bool
     ) -> dict[StepKind, Text]:
         """Without one, nothing could tell whether a step has worked."""
-        urls = self.endpoints.settings.endpoints
-        if answers or any(_leads_to(url, machine) for url in urls):
+        if answers or self.find_endpoint(machine):
             return {}
         text = say(
             "No endpoint leads to it. Add its client URL ({urls}) to --endpoints, or "

@@ -21,6 +21,7 @@ from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.engine.repair.endpoints import SeenCluster
 from clusters.engine.repair.machines import RemoteMachine
 from clusters.engine.repair.observer import Observer
+from clusters.engine.repair.stalled_learner import restart_if_stalled
 
 Result = TypeVar("Result")
 
@@ -246,6 +247,7 @@ class Runner:
         if step.needs_others:
             self._await_process(machine)
         else:
+            restart_if_stalled(self._observer, machine, self.cluster_id, member)
             self._await_voter(machine, member.id)
 
     def _promote(self, step: Step) -> None:

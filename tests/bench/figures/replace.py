@@ -3,29 +3,33 @@
 Both sides start with a killed member whose data was removed, and end when the new one
 votes and serves. The script removes the old member, adds a learner, starts it with the
 panel's command line and promotes it. Meanwhile a client keeps writing; every
-acknowledged write must exist at the end.
+acknowledged write must exist at the end. Only some joins stall, so the figure is the
+ratio of the mean times.
 """
 
 import shutil
 import signal
+import statistics
 import subprocess
 import time
 from pathlib import Path
 
 import psutil
 
+from clusters.core.members.stalled_join import STALL_SECONDS
 from clusters.etcd.membership import EtcdMembership
 from tests import dependencies
 from tests.bench import members, pairs
-from tests.bench.live_cluster import SIZE, LiveClusterBenchmark, overhead_outcome
-from tests.bench.outcome import Outcome
+from tests.bench.live_cluster import SIZE, LiveClusterBenchmark
+from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
 from tests.bench.readiness import await_all
 from tests.bench.rest import TIMEOUT
 from tests.bench.retry import retry_call
 
-# Allowed time above the script's.
-TARGET_MS = 1000.0
+TARGET = 0.6
+# Fewer pairs would mostly show how many joins happened to stall.
+MIN_PAIRS = 15
 LOST = "etcd2"
 # Stays within the rate limit for dry runs.
 PAUSE = 0.6
@@ -38,9 +42,20 @@ def measure(count: int) -> list[Outcome]:
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
         api.usable_host("local")
         sides = Sides(panel, api, etcd.name)
-        found = pairs.measure_pairs(count, sides.ours, sides.theirs)
-    what = f"a member of {SIZE} of etcd {etcd.name}; time above the script's"
-    return [overhead_outcome("replace", TARGET_MS, found, [what, sides.note])]
+        found = pairs.measure_pairs(max(count, MIN_PAIRS), sides.ours, sides.theirs)
+    ours, theirs = [pair.ours for pair in found], [pair.theirs for pair in found]
+    means = {"ours": statistics.fmean(ours), "theirs": statistics.fmean(theirs)}
+    ratio = {"median": means["ours"] / means["theirs"], "low": None, "high": None}
+    notes = [
+        f"a member of {SIZE} of etcd {etcd.name}; the ratio of the mean times",
+        f"stalled joins: {_count_stalls(ours)}; the script's: {_count_stalls(theirs)}",
+        sides.note,
+    ]
+    return [of_ratios("replace", TARGET, pairs.ratios_of(found) | means | ratio, notes)]
+
+
+def _count_stalls(seconds: list[float]) -> int:
+    return sum(one >= STALL_SECONDS for one in seconds)
 
 
 class Sides(LiveClusterBenchmark):

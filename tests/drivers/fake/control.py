@@ -58,6 +58,10 @@ class Control:
     def freeze(self, name: str) -> None:
         self.engine.instances[name].is_frozen = True
 
+    def hold_joins(self, state: str) -> None:
+        """Let new members report the JoinState of that name until they restart."""
+        self.engine.join_state_at_first = state
+
     def damage(self, name: str) -> None:
         self.engine.volumes[self.engine.instances[name].volume].is_damaged = True
 

@@ -34,6 +34,7 @@ READ_ONLY_CALLS = frozenset(
         "probe",
         "probe_proxy",
         "peer_answers",
+        "join_state",
         "served_certificate",
         "member_list",
         "member_alarms",

@@ -132,6 +132,10 @@ class Engine(VersionLayer):
         instance = self._listening(endpoint)
         return instance is None or not instance.is_frozen
 
+    def join_state(self, endpoint: str) -> str:
+        instance = self._listening(endpoint)
+        return (instance.join_state if instance else "PENDING") or "ANSWERS"
+
     def served_certificate(self, endpoint: str, port: str) -> str:
         instance = self._listening(endpoint)
         return tls.served_certificate(instance, port) if instance else ""
@@ -283,6 +287,7 @@ class Engine(VersionLayer):
         instance.started = monotonic()
         instance.started_at = datetime.now(UTC).isoformat()
         instance.has_registered = instance.is_proxy = instance.is_frozen = False
+        instance.join_state = ""
         if instance.udp is not None:
             return
         cause = self._cause_of_death(instance)
@@ -349,6 +354,7 @@ class Engine(VersionLayer):
     def _begin(self, instance: Instance, volume: Volume) -> str | None:
         """Initialize a member's data, or return etcd's error message."""
         if parse_flags(instance.flags).get("initial-cluster-state") == "existing":
+            instance.join_state = self.join_state_at_first
             return self.join(instance)
         others = [data for _, data in self.running() if data is not None]
         data = bootstrap(instance.flags)

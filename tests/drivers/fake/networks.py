@@ -30,6 +30,7 @@ class NetworkLayer:
         self.disk_free = DISK_FREE
         self.clock_ahead = 0.0
         self.form_seconds = 0.0
+        self.join_state_at_first = ""
         self.deaths: dict[str, dict[str, Any]] = {}  # by member, for its next starts
         self.panel_networks: set[str] | None = None  # None: not in a container
 

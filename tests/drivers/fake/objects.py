@@ -93,6 +93,7 @@ class Instance:
     udp: tuple[int, int] | None = None  # services: internal, published
     is_proxy: bool = False
     is_frozen: bool = False  # until its next start
+    join_state: str = ""  # the name of a JoinState, until its next start
     has_registered: bool = False  # since its last start
     host: str = ""  # the link to the engine through which a member was created
 
