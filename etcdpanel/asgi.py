@@ -14,7 +14,6 @@ from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 from clusters.core.keyspace.limits import MAX_VALUE_BODY_BYTES
 from etcdpanel import logs, percent_decoding, settings
 from etcdpanel.body_limit import BodyLimitMiddleware
-from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.optional_imports import import_without
 from etcdpanel.remote.fingerprint import compute_fingerprint
 from etcdpanel.static import collect_if_stale
@@ -28,11 +27,11 @@ fingerprint = compute_fingerprint(settings.HOME) if settings.FORWARD_COMMANDS el
 # Do all slow imports before waiting at the startup gate. They create no garbage, so the
 # collector would only waste time.
 gc.disable()
-with_large_frame_stack(django.setup)()
+django.setup()
 import_without(
     "rest_framework.compat", without=("django.contrib.postgres.fields", "requests")
 )
-with_large_frame_stack(import_module)(settings.ROOT_URLCONF)
+import_module(settings.ROOT_URLCONF)
 wait_for_gate()
 collect_if_stale(settings.HOME)
 logging.getLogger("uvicorn.access").addFilter(logs.mask_access_record)

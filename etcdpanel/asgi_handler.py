@@ -15,7 +15,6 @@ from clusters.connection_limit import BACKLOGS
 from clusters.core.errors import PanelError
 from clusters.limits import request_scope
 from etcdpanel.admission import BURST_SECONDS, admit_early
-from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.streaming import StreamedRequest
 
 logger = logging.getLogger(__name__)
@@ -104,5 +103,4 @@ class SyncASGIHandler(ASGIHandler):
     def load_middleware(self, *_: bool, **__: bool) -> None:
         """Load synchronous middleware; a live stream holds no thread either way."""
         super().load_middleware(is_async=False)
-        chain = with_large_frame_stack(self._middleware_chain)
-        self._middleware_chain = sync_to_async(chain)
+        self._middleware_chain = sync_to_async(self._middleware_chain)

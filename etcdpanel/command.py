@@ -10,7 +10,6 @@ from pathlib import Path
 
 from clusters.core.command_lookup import is_help_or_noun, resolve_words
 from etcdpanel import __version__
-from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.installation import LAUNCHER_COMMANDS
 from etcdpanel.pipes import run_with_streams
 from etcdpanel.up.console import print_error
@@ -24,7 +23,6 @@ _USE_MAKE_TEST = (
 )
 
 
-@with_large_frame_stack
 def main() -> int:
     if os.getuid() == 0:
         from etcdpanel.demote import demote_if_locked_out

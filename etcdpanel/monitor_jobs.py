@@ -21,7 +21,6 @@ from clusters.engine.metrics.scraper import Scraper
 from clusters.engine.monitor.loop import Monitor
 from clusters.engine.read_requests import ReadRequestJob
 from clusters.notifications.sender import send
-from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.notifier import Notifier
 
 log = logging.getLogger(__name__)
@@ -123,7 +122,6 @@ class JobRunner:
         ends = began + _RETRY_SECONDS if has_failed else last_poll + job.idle_seconds
         self._woken[job].wait(ends - self._clock())
 
-    @with_large_frame_stack
     def _repeat(self, job: Job, after_tick: Callable[[], None] = lambda: None) -> None:
         while True:
             began = self._clock()

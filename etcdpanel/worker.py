@@ -15,7 +15,6 @@ from billiard.util import get_pdeathsig  # type: ignore[attr-defined]  # no stub
 from celery.signals import worker_init
 
 from etcdpanel import env
-from etcdpanel.frame_stack import with_large_frame_stack
 
 
 @worker_init.connect(weak=False)
@@ -34,7 +33,6 @@ def share_memory(**_: Any) -> None:
     gc.enable()
 
 
-@with_large_frame_stack
 def main() -> int:
     gc.disable()  # until everything is loaded, which creates no garbage
     # Makes SIGTERM wait for running tasks, up to CELERY_WORKER_SOFT_SHUTDOWN_TIMEOUT.

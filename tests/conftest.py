@@ -11,7 +11,6 @@ from django.utils import translation
 from hypothesis import settings as hypothesis_settings
 
 from clusters import actions, queries
-from etcdpanel.frame_stack import with_large_frame_stack
 from tests import builders
 
 pytest_plugins = (
@@ -49,12 +48,6 @@ hypothesis_settings.load_profile("etcdpanel")
 def pytest_collection():
     """Pause the garbage collector while the test modules are imported."""
     gc.disable()
-
-
-def pytest_runtestloop(session):
-    """Run pytest's own loop in a large chunk of the frame stack."""
-    main = session.config.pluginmanager.get_plugin("main")
-    return with_large_frame_stack(main.pytest_runtestloop)(session)
 
 
 def pytest_collection_finish():

@@ -18,7 +18,6 @@ from pathlib import Path
 
 from etcdpanel import env
 from etcdpanel import home as panel_home
-from etcdpanel.frame_stack import with_large_frame_stack
 from etcdpanel.home import ROOT, Home, write_private
 from etcdpanel.up.console import EXIT_BAD_SETTING, print_error, say
 from etcdpanel.up.schema_check import (
@@ -134,7 +133,6 @@ def create_first_admin() -> dict[str, str]:
     return {"created": ADMIN, "password": "" if configured_password else password}
 
 
-@with_large_frame_stack
 def main(tasks: list[str]) -> None:
     check_settings()
     home = panel_home.from_environment()

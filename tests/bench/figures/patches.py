@@ -19,25 +19,18 @@ PAGES = ("list", "cluster")
 
 def measure(count: int) -> list[Outcome]:
     with pages.web_process(pages.FEW, pages.HOSTS) as (panel, get):
-        return [
-            *_measure_pages(count, get, without="compiled"),
-            *_measure_pages(count, get, without="frame_stack"),
-            *_measure_calls(count, panel),
-        ]
+        return [*_measure_pages(count, get), *_measure_calls(count, panel)]
 
 
-def _measure_pages(count: int, get: pages.Get, *, without: str) -> list[Outcome]:
-    unpatched = {
-        "DJANGO_SETTINGS_MODULE": "tests.bench.unpatched_settings",
-        "BENCH_WITHOUT": without,
-    }
+def _measure_pages(count: int, get: pages.Get) -> list[Outcome]:
+    unpatched = {"DJANGO_SETTINGS_MODULE": "tests.bench.unpatched_settings"}
     with pages.web_process(pages.FEW, pages.HOSTS, **unpatched) as (_, reference):
         found = {
             name: pages.compare(count, pages.PAGES[name], get, reference)
             for name in PAGES
         }
     return [
-        of_ratios(f"{without}: {name} page", None, pairs.ratios_of(measured), [])
+        of_ratios(f"compiled: {name} page", None, pairs.ratios_of(measured), [])
         for name, measured in found.items()
     ]
 
