@@ -31,7 +31,8 @@ class OperationStatus:
     pause between two turns, or with `rolls_back_turn` a rollback of the latest turn.
     With `pauses_on_failure`, a member that fails to restart pauses the operation
     instead of rolling back all members. `is_applied` means only the final write check
-    is left, so clients already use the result.
+    is left, so clients already use the result. `is_refused` means a precondition failed
+    while only new volumes had been written.
     """
 
     rules: OperationRules
@@ -45,6 +46,7 @@ class OperationStatus:
     rolls_back_turn: bool = False
     pauses_on_failure: bool = False
     is_applied: bool = False
+    is_refused: bool = False
     progress: RolloutProgress = field(default_factory=RolloutProgress)
 
 
@@ -143,7 +145,8 @@ def _can_cancel(status: OperationStatus) -> bool:
 
 
 def _failure_state(status: OperationStatus) -> EndState:
-    return EndState.FAILED if status.touched else EndState.REJECTED
+    is_unchanged = status.is_refused or not status.touched
+    return EndState.REJECTED if is_unchanged else EndState.FAILED
 
 
 def _during_rollback(

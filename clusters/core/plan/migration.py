@@ -82,10 +82,18 @@ def _cut_over_phases(
 
 
 def _find_needs(step: Step, plan: Plan) -> tuple[str, ...]:
-    """Hash without waiting for the first check. A repeated check delays the start."""
+    """Fill the new volumes while the source is watched; all later steps wait for both.
+
+    A repeated check delays the start.
+    """
     keys = {other.kind: other.key for other in plan}
+    watch = keys[StepKind.CHECK_SOURCE]
     if step.kind == StepKind.HASH_SOURCE:
         return (keys[StepKind.COPY_SOURCE],)
+    if step.kind in {StepKind.RESTORE_DATA, StepKind.VERIFY_SNAPSHOT}:
+        return tuple(key for key in step.needs if key != watch)
+    if step.kind == StepKind.SAVE_RUNNING_DATA:
+        return (*step.needs, watch)
     if step.kind == StepKind.START_MEMBER:
         return (*step.needs, keys[StepKind.RECHECK_SOURCE])
     return step.needs

@@ -52,6 +52,12 @@ def requeue_source_check(operation: Operation) -> None:
         )
 
 
+def is_source_refused(operation: Operation) -> bool:
+    """Return whether the first check failed, which runs beside the restore."""
+    failed = operation.steps.filter(state=StepState.FAILED)
+    return failed.filter(kind=StepKind.CHECK_SOURCE).exists()
+
+
 def _reattach_source(connect: Operation, cluster_id: str) -> None:
     """Watch a source again that was disconnected after its cut-over."""
     rows = ClusterMigration.objects.filter(

@@ -66,6 +66,7 @@ from clusters.engine.operations.lost_host_advice import (
     advise_after_end,
     advise_at_pause,
 )
+from clusters.engine.operations.migration_records import is_source_refused
 from clusters.engine.operations.planning import get_pinned_images
 from clusters.engine.operations.relocation import release_unused_ports
 from clusters.engine.operations.removal_report import (
@@ -255,6 +256,7 @@ def _build_status(row: Operation) -> OperationStatus:
         rolls_back_turn=row.takes_back,
         pauses_on_failure=row.request.get("pause_on_failure", False),
         is_applied=is_applied(row),
+        is_refused=row.is_cut_over and is_source_refused(row),
         progress=get_rolling_progress(row),
     )
 

@@ -77,7 +77,7 @@ def _predict_seconds(job: Job, taken: Manifest) -> float:
         )
 
     steps = StepRecord.objects.filter(operation__pk=job.operation)
-    copy = max(find_longest([StepKind.COPY_SOURCE]), WATCH_SECONDS)
+    copy = find_longest([StepKind.COPY_SOURCE])
     restore = find_longest([StepKind.VERIFY_SNAPSHOT, StepKind.TIME_RESTORE])
     # The source is hashed during the restore, and the target for the proof.
     hashing = find_longest([StepKind.HASH_SOURCE])
@@ -85,8 +85,8 @@ def _predict_seconds(job: Job, taken: Manifest) -> float:
     switch = max(_SWITCH_SECONDS, 2 * find_start_seconds(job.spec.name))
     path = job.backends.catalog.folder.data(taken.key)
     if taken.etcd_version.startswith("3.4.") and read_leases_and_users(path).auth.users:
-        switch += find_longest([StepKind.COPY_SOURCE])  # to check the passwords
-    return copy + max(restore, hashing) + switch + hashing
+        switch += copy  # to check the passwords
+    return max(WATCH_SECONDS, copy + max(restore, hashing)) + switch + hashing
 
 
 def find_start_seconds(name: str) -> float:

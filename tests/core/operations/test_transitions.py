@@ -25,6 +25,7 @@ FIRST, TOUCHED, KEPT, RETRY = (
     {"touched": True, "keep_on_failure": True},
     {"touched": True, "may_hold_data": True},
 )
+REFUSED = {"touched": True, "is_refused": True}
 CANCELLED = {"cancelled_by": "ann"}
 DELETED = {"cancelled_by": "ann", "is_delete": True}
 BACK = {"touched": True, "ending": EndState.FAILED}
@@ -60,6 +61,8 @@ CASES = [
     ("repair", FIRST, "rejected", "succeeded", "goes on"),
     ("repair", TOUCHED, "failed", "succeeded", "goes on"),
     ("repair", TOUCHED | CANCELLED, "failed", "succeeded", "cancelled"),
+    ("cut-over", TOUCHED, "back to failed", "succeeded", "goes on"),
+    ("cut-over", REFUSED, "back to rejected", "succeeded", "goes on"),
     ("upgrade", BETWEEN | PAUSED, "back to failed", "succeeded", "pauses"),
     ("upgrade", UNDER_WAY | PAUSED, "back to failed", "succeeded", "goes on"),
     ("upgrade", BETWEEN | PAUSED | CANCELLED, *_CANCELLED_UPGRADE),

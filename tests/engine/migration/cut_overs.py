@@ -15,7 +15,7 @@ from clusters import actions
 from clusters.actions import refresh
 from clusters.actions.migration.requests import migrate_cluster, read_migration
 from clusters.core.request import ClusterRequest
-from clusters.engine import failpoints
+from clusters.engine import failpoints, wiring
 from clusters.engine.keyspace.access import prepare_session
 from clusters.etcd.compat import open_client
 from clusters.models import Cluster, Operation, PortLease
@@ -97,6 +97,15 @@ class Move:
         """Return what a refused or rolled-back cut-over must leave as it is."""
         spec = Cluster.objects.get(name="shop").to_spec()
         return spec, self.keys(), sorted(PortLease.objects.values_list("port"))
+
+    def target_resources(self):
+        """Return the processes of the target's host, and the names of its volumes."""
+        backends = wiring.build_backends(Cluster.objects.get(name="shop").to_spec())
+        driver, installation = backends.drivers["local"], backends.installation
+        processes = {
+            (o.id, o.state, o.started_at) for o in driver.find_all(installation)
+        }
+        return processes, {one.name for one in driver.find_volumes(installation)}
 
     def at(self, failpoint, call):
         """Call a function once, when the worker reaches the failpoint."""

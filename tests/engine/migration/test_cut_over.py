@@ -6,9 +6,11 @@ import socket
 import threading
 from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
 import requests
+from django.db.models import F
 
 from clusters import actions
 from clusters.actions.migration.requests import (
@@ -23,7 +25,7 @@ from clusters.core.migration.results import Proof
 from clusters.core.text import quote
 from clusters.engine import wiring
 from clusters.engine.health import full_check
-from clusters.engine.steps import migration_source
+from clusters.engine.steps import migration_source, rehearsal
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from clusters.etcd.request_limits import probe_request_limits
 from clusters.models import (
@@ -86,6 +88,16 @@ def put(client, key, lease=0):
 
 def grant(client, ttl):
     return client.leasestub.LeaseGrant(etcdrpc.LeaseGrantRequest(TTL=ttl)).ID
+
+
+def prepare_release(commit, folder):
+    """Check out a release, and remove the facts about hosts that it refuses."""
+    (check_out(commit, folder) / "tests").symlink_to(ROOT / "tests")  # for the settings
+    for seen in Observation.objects.filter(facts__has_key="loopback_id"):
+        for name in ("loopback_id", "in_panel_container"):
+            seen.facts.pop(name, None)
+        seen.save(update_fields=["facts"])
+    return folder
 
 
 def test_a_cut_over_waits_for_the_writers_proves_its_copy_and_runs_once(move):
@@ -157,12 +169,72 @@ def test_a_client_that_returns_during_the_copy_fails_the_cut_over(move, change):
         ),
         "lease": lambda: list(move.client.refresh_lease(lease)),
     }
-    move.at("restore_data.after_call", changes[change])
+    move.at("recheck_source.before_intent", changes[change])
     code = "leases_renewed" if change == "lease" else "source_changing"
     assert move.cut_over() == ("failed", code)
     assert (move.target_state(), move.view.stage) == (before, "prepared")
     assert move.retry() == DONE
     assert move.keys() == move.keys("old")
+
+
+@pytest.mark.parametrize(
+    ("event", "size", "takes_ports", "ending"),
+    [
+        ("put", 3, False, ("rejected", "source_changing")),
+        ("put", 1, True, ("rejected", "source_changing")),
+        ("lease", 1, False, ("rejected", "leases_renewed")),
+        ("cancel", 1, False, ("cancelled", "cancelled")),
+    ],
+)
+def test_a_watch_that_fails_after_the_restore_leaves_the_target_running(
+    move, monkeypatch, event, size, takes_ports, ending
+):
+    move.start_source()
+    move.connect(size=size)
+    with move.session() as target:
+        target.txn(etcdrpc.TxnRequest(success=[{"request_put": {"key": b"/own"}}]))
+    before, (processes, volumes) = move.target_state(), move.target_resources()
+    how = {"client_ports": free_ports(size)} if takes_ports else {}
+    operation = move.request(accept=["target_has_keys"], **how)
+    events = {
+        "put": lambda: put(move.client, b"/late"),
+        "lease": lambda: grant(move.client, 600),
+        "cancel": lambda: actions.cancel_operation(ACTOR, operation.pk),
+    }
+
+    def during_the_watch(_source):
+        restores = operation.steps.filter(kind__in=["restore_data", "prove_snapshot"])
+        until(lambda: not restores.exclude(state="succeeded").exists())
+        assert len(move.target_resources()[1] - volumes) == size
+        events[event]()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(migration_source, "_check_applications", during_the_watch)
+        assert move.run(operation) == ending
+    assert (move.target_state(), move.view.stage) == (before, "prepared")
+    assert move.target_resources() == (processes, volumes)
+    assert move.retry() == DONE
+    assert move.keys() == move.keys("old")
+
+
+@pytest.mark.parametrize(("copy", "pause"), [(1, 3 + 2.5 + 1), (4, 5 + 2.5 + 1)])
+def test_the_predicted_pause_overlaps_the_watch_with_the_copy_and_the_restore(
+    move, monkeypatch, copy, pause
+):
+    move.start_source()
+    move.connect()
+    monkeypatch.setattr(rehearsal, "find_start_seconds", lambda _: 0)
+    operation = rehearse_migration(ACTOR, "old", "shop")
+
+    def set_durations():
+        durations = {"copy_source": copy, "prove_snapshot": 1, "hash_source": 1}
+        for kind, seconds in durations.items():
+            end = F("started_at") + timedelta(seconds=seconds)
+            operation.steps.filter(kind=kind).update(finished_at=end)
+
+    move.at("estimate_pause.before_intent", set_durations)
+    assert move.run(operation) == DONE
+    assert move.view.rehearsal.pause_seconds == pause
 
 
 def test_expiring_leases_are_no_writers_and_renewed_ones_need_acceptance(move):
@@ -257,7 +329,8 @@ def test_a_source_that_loses_its_quorum_leaves_the_target_as_it_was(move, monkey
     move.connect()
     before = move.target_state()
     move.at(
-        "restore_data.after_call", lambda: [m.kill() for m in move.etcd.members[1:]]
+        "recheck_source.before_intent",
+        lambda: [m.kill() for m in move.etcd.members[1:]],
     )
     assert move.cut_over() == ("failed", "source_unavailable")
     assert move.retry() == ("rejected", "source_unavailable")
@@ -487,10 +560,10 @@ def test_a_copy_that_differs_is_not_proven(move):
 def test_a_worker_can_be_killed_at_each_step(move):
     move.start_source()
     move.connect()
-    rehearsal = rehearse_migration(ACTOR, "old", "shop")
+    operation = rehearse_migration(ACTOR, "old", "shop")
     for failpoint in ("check_source.after_intent", "estimate_pause.after_intent"):
-        move.kill_worker(rehearsal, failpoint)
-    assert move.run(rehearsal) == DONE
+        move.kill_worker(operation, failpoint)
+    assert move.run(operation) == DONE
     operation = move.request()
     for failpoint in (
         *("copy_source.after_call", "hash_source.after_intent"),
@@ -507,8 +580,7 @@ def test_a_cut_over_that_release_0_5_began_is_finished(move, tmp_path, step):
     move.start_source()
     move.connect()
     operation = move.request(client_ports=free_ports(1))
-    old = check_out("f4805ff6", tmp_path / "old")
-    (old / "tests").symlink_to(ROOT / "tests")  # for the settings
+    old = prepare_release("f4805ff6", tmp_path / "old")
     del operation.request["options"]
     operation.save(update_fields=["request"])
     for seen in Observation.objects.filter(facts__has_key="reached"):
@@ -517,9 +589,6 @@ def test_a_cut_over_that_release_0_5_began_is_finished(move, tmp_path, step):
             name: reached[name] for name in ("revision", "seen_at")
         }
         seen.save(update_fields=["facts"])
-    for seen in Observation.objects.filter(facts__has_key="loopback_id"):
-        del seen.facts["loopback_id"]
-        seen.save(update_fields=["facts"])
 
     move.kill_worker(operation, f"{step}.after_record", old)
 
@@ -527,13 +596,26 @@ def test_a_cut_over_that_release_0_5_began_is_finished(move, tmp_path, step):
     assert (move.view.stage, move.keys()) == ("finished", move.keys("old"))
 
 
-@pytest.mark.parametrize("step", ["recheck_source", "create_member"])
+def test_a_cut_over_that_release_0_7_began_keeps_its_order(move, tmp_path):
+    move.start_source()
+    move.connect()
+    operation = move.request()
+    old = prepare_release("6f21f29d", tmp_path / "old")
+
+    move.kill_worker(operation, "copy_source.after_record", old)
+
+    assert move.run(operation) == DONE
+    assert "check_source shop" in operation.steps.get(kind="restore_data").needs
+    assert (move.view.stage, move.keys()) == ("finished", move.keys("old"))
+
+
+@pytest.mark.parametrize("step", ["restore_data", "recheck_source", "create_member"])
 def test_a_restarted_worker_checks_the_source_again(move, step):
     move.start_source()
     move.connect()
-    before = move.target_state()
+    before, (_, volumes) = move.target_state(), move.target_resources()
     operation = move.request(client_ports=free_ports(1))
     move.kill_worker(operation, f"{step}.after_record")
     put(move.client, b"/late")
     assert move.run(operation) == ("failed", "source_changing")
-    assert move.target_state() == before
+    assert (move.target_state(), move.target_resources()[1]) == (before, volumes)

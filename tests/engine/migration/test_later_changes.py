@@ -50,7 +50,7 @@ def test_a_changed_password_is_noticed_during_and_after_the_copy(move, broker, l
     move.etcd.enable_auth()
     move.connect()
     assert move.run(rehearse_migration(ACTOR, "old", "shop")) == DONE
-    move.at("restore_data.after_call", change_password)
+    move.at("recheck_source.before_intent", change_password)
     assert move.cut_over() == ("failed", "source_changing")
     assert move.retry() == DONE
     with running_worker(broker):
