@@ -151,12 +151,16 @@ def cluster_row(name: str) -> ClusterRow:
 
 def with_observation(*, of_members: bool = False) -> QuerySet[Cluster]:
     """Return clusters with their members, hosts and observations preloaded."""
-    with_members = ("host", "observation") if of_members else ("host",)
-    members = Member.objects.select_related(*with_members)
-    return _annotated().prefetch_related(Prefetch("members", members))
+    return without_members().prefetch_related(members_lookup(of_members=of_members))
 
 
-def _annotated() -> QuerySet[Cluster]:
+def members_lookup(*, of_members: bool = False) -> Prefetch:
+    related = ("host", "observation") if of_members else ("host",)
+    return Prefetch("members", Member.objects.select_related(*related))
+
+
+def without_members() -> QuerySet[Cluster]:
+    """Return the part of `with_observation` that can be compiled once."""
     rows = Cluster.objects.select_related(
         "observation", "created_by", "snapshot_schedule", "external__via"
     )
@@ -183,7 +187,7 @@ def container_settings(name: str) -> Mapping[str, Any]:
 
 @compiled_once
 def _read_cluster(name: str) -> QuerySet[Cluster]:
-    return _annotated().filter(name=name).order_by()
+    return without_members().filter(name=name).order_by()
 
 
 @compiled_once

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import UTC, datetime, timedelta
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any
 
 from django import template
@@ -278,6 +278,7 @@ def mark(code: str) -> str:
 
 
 @register.simple_tag
+@lru_cache  # most rows of a list have the same
 def pips(size: int, full: int, tone: str = "") -> SafeString:
     """Render members as dots, the first `full` of them filled."""
     dots = ["full" if number < full else "" for number in range(size)]

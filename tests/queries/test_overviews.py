@@ -3,13 +3,15 @@
 from datetime import timedelta
 
 import pytest
+from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters import queries
 from clusters.core.health.brief import HealthBrief
 from clusters.core.text import say
-from clusters.models import Cluster, Observation
+from clusters.models import Cluster, Observation, Operation
 from clusters.models.observation import STALE_AFTER
+from clusters.queries.clusters.overviews import SORTS
 from tests.builders import cluster_row, host_row, operation_row, snapshot_row
 
 pytestmark = [pytest.mark.django_db, pytest.mark.quick]
@@ -220,6 +222,34 @@ def test_query_count_is_constant(docker, observe, django_assert_max_num_queries)
     for number in range(60):
         cluster_row(f"c{number}", first_port=2000 + 20 * number)
         observe(f"c{number}", serving=number % 4)
-    for sort, most in {"state": 9, "version": 10, "host": 9, "backup": 9}.items():
+    for sort, most in {"state": 10, "version": 11, "host": 10, "backup": 10}.items():
         with django_assert_max_num_queries(most, info=f"sorted by {sort}"):
             assert len(queries.overview(sort=sort, search="c").rows) == 50
+
+
+# Kept statements
+
+
+@pytest.mark.parametrize("state", ["", "degraded", "healthy"])
+def test_kept_statements_find_what_a_search_for_all_finds(eight, state):
+    Cluster.objects.filter(name="e").update(version="3.5.9", size=5)
+    for name in "ae":
+        snapshot_row(name, hours=ord(name))
+    for cluster in Cluster.objects.all():  # so that one search matches all
+        Operation.objects.filter(cluster=cluster).update(cluster_name=f"{cluster}-x")
+        Cluster.objects.filter(pk=cluster.pk).update(name=f"{cluster}-x")
+    for sort in (*SORTS, "-version", "-backup"):
+        kept = queries.overview(sort=sort, state=state, limit=5)
+        assert kept.rows
+        assert kept == queries.overview(sort=sort, state=state, limit=5, search="-X")
+
+
+def test_kept_statements_follow_the_clock_and_the_versions(three):
+    assert names(sort="version", state="healthy") == ["z", "x", "y"]
+    Cluster.objects.filter(name="z").update(version="3.6.1")
+    assert names(sort="version", state="healthy") == ["x", "y", "z"]
+
+    # Fresh at the first reading, but stale by now.
+    Observation.objects.update(seen_at=Now() - STALE_AFTER)
+    found = queries.overview(sort="version", state="healthy")
+    assert (found.rows, dict(found.counts)) == ((), {"unknown": 3})

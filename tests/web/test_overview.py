@@ -285,7 +285,7 @@ def test_live_fragment_contains_only_elements_of_the_page(visitor, docker, path)
 def test_list_query_count_is_constant(visitor, docker, django_assert_max_num_queries):
     for number in range(20):
         builders.cluster_row(f"c{number}", first_port=2000 + 30 * number)
-    with django_assert_max_num_queries(11):
+    with django_assert_max_num_queries(12):
         visitor.get("/")
 
 

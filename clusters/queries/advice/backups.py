@@ -79,7 +79,7 @@ def load_backups(
     failed = [key for key, c in by_key.items() if vars(c)["has_backup_failure"]]
     hurt = [key for key, c in by_key.items() if vars(c)["has_lost_snapshot"]]
     newest = _newest(list(by_key) if places else [*schedules, *failed, *hurt], stored)
-    lost = _newest(hurt, _lost())
+    lost = _newest(hurt, _lost()) if hurt else {}
     limit, keys = now - timedelta(seconds=COPY_GRACE), list(by_key) if places else []
     due = _newest(keys, stored.copyable().filter(taken_at__lt=limit))
     damaged = group_own_damage(places)

@@ -1,9 +1,10 @@
 """The overview page: clusters with their state, cause and next step."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
+from uuid import UUID
 
 from django.db.models import (
     Case,
@@ -18,6 +19,7 @@ from django.db.models import (
     Subquery,
     Value,
     When,
+    prefetch_related_objects,
 )
 from django.db.models.expressions import OrderBy
 from django.db.models.functions import Coalesce
@@ -30,6 +32,7 @@ from clusters.core.health.status import ClusterState
 from clusters.core.health.trend import read_trend, write_rate
 from clusters.models import Cluster, Member, Observation, Operation, RolloutTurn
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
+from clusters.models.compiled import compiled_once
 from clusters.models.rollout import OPEN_STATES
 from clusters.queries.advice.views import FindingView
 from clusters.queries.backups.snapshots import is_old, newest_verified
@@ -38,10 +41,12 @@ from clusters.queries.cluster_rows import (
     ClusterRow,
     active_operations,
     fresh_facts,
+    members_lookup,
     observed_facts,
     row_fields,
     split_destination_findings,
     with_observation,
+    without_members,
 )
 from clusters.queries.health.summaries import (
     HealthSummaryView,
@@ -172,25 +177,15 @@ def overview(
     limit: int = PAGE_SIZE,
 ) -> Overview:
     """Return one sorted page; a `-` before the sort key reverses the order."""
-    name_filter = Q(name__contains=search.lower()) if search else Q()
-    totals = _count(name_filter)
+    totals = _count(search)
     counts = {key: found for key, (_, found) in totals.items() if found}
     matching = counts.get(state, 0) if state else sum(counts.values())
     pages = max(1, -(-matching // limit))
     page = min(max(page, 1), pages)
-    rows = with_state(with_observation().filter(name_filter, serves=""))
-    rows = rows.annotate(backed_up_at=newest_verified())
-    if state:
-        rows = rows.filter(state=state)
-    if sort == "state":
-        rows = rows.filter(pk__in=_most_severe(name_filter, page * limit))
-    first = (page - 1) * limit
-    turns = RolloutTurn.objects.filter(
-        cluster_name=OuterRef("name"), state__in=OPEN_STATES
-    )
-    shown = rows.annotate(has_turn=Exists(turns)).order_by(*_order(sort))[
-        first : first + limit
-    ]
+    versions = _known_versions() if sort.removeprefix("-") == "version" else ()
+    # A kept statement takes up to 300 KB, and searches and pages are countless.
+    read_ids = _select_ids if search or page > 1 else _read_ids
+    shown = _load_clusters(list(read_ids(search, state, sort, versions, page, limit)))
     overview_rows, shared = split_destination_findings(_overview_rows(shown))
     stale = (row.verdict for row in overview_rows if row.verdict.is_out_of_date)
     return Overview(
@@ -201,27 +196,54 @@ def overview(
         ill=sum(totals[state.value][0] for state in UNHEALTHY_STATES),
         page=page,
         pages=pages,
-        in_rollouts=tuple(cluster.name for cluster in shown if cluster.has_turn),
+        in_rollouts=tuple(row.name for row in shown if vars(row)["has_turn"]),
         destination_findings=shared,
     )
 
 
-def _count(name_filter: Q) -> dict[str, tuple[int, int]]:
-    """Return the total and the matching number of clusters per state, worst first.
+def _select_ids(
+    search: str, state: str, sort: str, versions: tuple[str, ...], page: int, limit: int
+) -> QuerySet[Cluster, UUID]:
+    """Select the IDs of one page, in order."""
+    name_filter = _name_filter(search)
+    rows = with_state(Cluster.objects.filter(name_filter, serves=""))
+    if state:
+        rows = rows.filter(state=state)
+    if sort == "state":
+        rows = rows.filter(pk__in=_most_severe(name_filter, page * limit))
+    if sort.removeprefix("-") == "backup":
+        rows = rows.alias(backed_up_at=newest_verified())
+    ids = rows.order_by(*_order(sort, versions)).values_list("pk", flat=True)
+    return ids[(page - 1) * limit : page * limit]
 
-    Only the exceptions are grouped by state; all other clusters are healthy.
-    """
-    totals = {
-        "total": Count("*"),
-        "found": Count("pk", filter=name_filter) if name_filter else Count("*"),
-    }
-    exceptions = with_state(
-        Cluster.objects.filter(pk__in=store_or_unhealthy_ids())
-    ).order_by()
-    overview_rows = Case(When(serves="", then=F("state")), default=Value(_STORES))
-    groups = exceptions.values(group=overview_rows).annotate(**totals)
-    everything = Cluster.objects.order_by().values(group=Value(_ALL))
-    rows = groups.union(everything.annotate(**totals), all=True)
+
+_read_ids = compiled_once(_select_ids)
+
+
+def _load_clusters(ids: Sequence[UUID]) -> list[Cluster]:
+    """Return the clusters in that order, without any that was just deleted."""
+    by_id = {cluster.pk: cluster for cluster in _read_clusters(frozenset(ids))}
+    clusters = [by_id[pk] for pk in ids if pk in by_id]
+    prefetch_related_objects(clusters, members_lookup())
+    return clusters
+
+
+@compiled_once
+def _read_clusters(ids: frozenset[UUID]) -> QuerySet[Cluster]:
+    turns = RolloutTurn.objects.filter(
+        cluster_name=OuterRef("name"), state__in=OPEN_STATES
+    )
+    rows = without_members().filter(pk__in=ids).order_by()
+    return rows.annotate(backed_up_at=newest_verified(), has_turn=Exists(turns))
+
+
+def _name_filter(search: str) -> Q:
+    return Q(name__contains=search.lower()) if search else Q()
+
+
+def _count(search: str) -> dict[str, tuple[int, int]]:
+    """Return the total and the matching number of clusters per state, worst first."""
+    rows = _select_counts(search) if search else _read_counts("")
     numbers = {row["group"]: (row["total"], row["found"]) for row in rows}
     total, found = numbers.pop(_ALL)
     numbers.pop(ClusterState.HEALTHY, None)
@@ -232,6 +254,24 @@ def _count(name_filter: Q) -> dict[str, tuple[int, int]]:
     return {state.value: numbers.get(state.value, (0, 0)) for state in STATES}
 
 
+def _select_counts(search: str) -> QuerySet[Cluster, dict[str, Any]]:
+    """Group only the exceptions by state; all other clusters are healthy."""
+    totals = {
+        "total": Count("*"),
+        "found": Count("pk", filter=_name_filter(search)) if search else Count("*"),
+    }
+    exceptions = with_state(
+        Cluster.objects.filter(pk__in=store_or_unhealthy_ids())
+    ).order_by()
+    overview_rows = Case(When(serves="", then=F("state")), default=Value(_STORES))
+    groups = exceptions.values(group=overview_rows).annotate(**totals)
+    everything = Cluster.objects.order_by().values(group=Value(_ALL))
+    return groups.union(everything.annotate(**totals), all=True)
+
+
+_read_counts = compiled_once(_select_counts)
+
+
 def _most_severe(name_filter: Q, count: int) -> QuerySet:
     """Return a superset of the IDs of the first `count` clusters sorted by state."""
     rows = with_state(Cluster.objects.filter(name_filter, serves=""))
@@ -240,8 +280,7 @@ def _most_severe(name_filter: Q, count: int) -> QuerySet:
     return store_or_unhealthy_ids().union(first, all=True)
 
 
-def _overview_rows(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
-    found = list(rows)
+def _overview_rows(found: Sequence[Cluster]) -> tuple[OverviewRow, ...]:
     active = active_operations({cluster.name for cluster in found})
     pairs = zip(found, row_fields(found, active), strict=True)
     overview_rows = [
@@ -307,18 +346,19 @@ def _since(cluster: Cluster, running: Operation | None, state: str) -> datetime 
     return observation.seen_at if is_stale else observation.since
 
 
-def _order(sort: str) -> list[OrderBy]:
+def _order(sort: str, versions: Sequence[str]) -> list[OrderBy]:
     """Order by the column, then current and last known severity, then name."""
-    value = _value(sort.removeprefix("-"))
+    value = _value(sort.removeprefix("-"), versions)
     if sort.removeprefix("-") == "name":  # unique, so the index alone gives the order
         return [OrderBy(value, descending=sort.startswith("-"))]
     by = OrderBy(value, descending=sort.startswith("-"), nulls_last=True)
     return [by, _severity().asc(), _last_known().asc(), F("name").asc()]
 
 
-def _value(key: str) -> Expression | F | Subquery:
+def _value(key: str, versions: Sequence[str]) -> Expression | F | Subquery:
     if key == "version":
-        return _version()
+        ranks = [When(version=one, then=Value(n)) for n, one in enumerate(versions)]
+        return Case(*ranks, default=Value(0), output_field=IntegerField())
     if key == "host":
         return _host()
     return _FIELDS.get(key) or _severity()
@@ -345,13 +385,11 @@ def _last_known() -> Case:
     return Case(unknown, default=last, output_field=IntegerField())
 
 
-def _version() -> Case:
-    """Rank versions numerically, so that 3.5.9 comes before 3.5.36."""
+def _known_versions() -> tuple[str, ...]:
+    """Sort the versions in use numerically, so that 3.5.9 comes before 3.5.36."""
     known = set(Cluster.objects.order_by().values_list("version", flat=True).distinct())
     oldest = Version(0, 0, 0)
-    ordered = sorted(known, key=lambda one: Version.parse(one) or oldest)
-    ranks = [When(version=one, then=Value(n)) for n, one in enumerate(ordered)]
-    return Case(*ranks, default=Value(0), output_field=IntegerField())
+    return tuple(sorted(known, key=lambda one: Version.parse(one) or oldest))
 
 
 def _host() -> Subquery:

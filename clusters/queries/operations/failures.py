@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from django.db.models import Count, Exists, OuterRef, QuerySet, Window
 
 from clusters.models import Operation
+from clusters.models.compiled import compiled_once
 from clusters.models.operation import FAILED_STATES, FOLLOWS_WRITES
 from clusters.queries.operations.progress import OperationRow, operation_row
 
@@ -34,7 +35,12 @@ def open_failure_rows() -> QuerySet[Operation]:
 
 def open_failures(limit: int = DEFAULT_LIMIT) -> Failures:
     """Return the newest of `open_failure_rows`, and their number."""
-    rows = open_failure_rows().annotate(count=Window(Count("pk")))
-    found = list(rows.order_by("-finished_at", "-pk")[:limit])
-    count: int = found[0].count if found else 0
+    found = _read_newest(limit)
+    count: int = vars(found[0])["count"] if found else 0
     return Failures(rows=tuple(map(operation_row, found)), count=count)
+
+
+@compiled_once
+def _read_newest(limit: int) -> QuerySet[Operation]:
+    rows = open_failure_rows().annotate(count=Window(Count("pk")))
+    return rows.order_by("-finished_at", "-pk")[:limit]

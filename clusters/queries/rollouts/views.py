@@ -193,6 +193,8 @@ def merge_advisory(problems: Sequence[Problem]) -> list[Problem]:
 
 def find_waiting(names: Collection[str]) -> dict[str, uuid.UUID]:
     """Return the rollouts that have a change left for these clusters, by cluster."""
+    if not names:
+        return {}
     turns = RolloutTurn.objects.filter(cluster_name__in=names, state__in=OPEN_STATES)
     rows = turns.values_list("cluster_name", "rollout", "done", "changes")
     return {name: pk for name, pk, done, changes in rows if done < len(changes)}

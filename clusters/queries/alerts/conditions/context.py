@@ -18,7 +18,7 @@ from clusters.models import Cluster, Operation
 from clusters.models.compiled import compiled_once
 from clusters.models.observation import STALE_AFTER
 from clusters.models.operation import ACTIVE_STATES
-from clusters.queries.cluster_rows import observed_facts, with_observation
+from clusters.queries.cluster_rows import observed_facts, without_members
 
 SERVING_STATES = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
 
@@ -79,7 +79,7 @@ class Context:
 
 @compiled_once
 def _clusters() -> QuerySet[Cluster]:
-    return with_observation().prefetch_related(None)
+    return without_members()
 
 
 @compiled_once
