@@ -124,12 +124,13 @@ def test_each_cluster_has_one_line_below_one_row_of_buttons(
     assert len(rows) == Cluster.objects.count()
     for row in rows:
         assert row.bounding_box()["height"] == pytest.approx(41, abs=1)
-        assert is_one_line(row.locator("a, time, .badge, .tag, .clipped, .icon-note"))
+        parts = ":is(a, time, .badge, .tag, .clipped, .icon-note):not(.act)"
+        assert is_one_line(row.locator(parts))  # a long next step is below its cause
     for cells in ("td.how .badge", "td.how + td + td"):
         assert len({one.bounding_box()["x"] for one in page.locator(cells).all()}) == 1
     assert page.evaluate("document.documentElement.scrollWidth") <= 1280
-    for cause in page.locator(".cause").all():
-        assert cause.evaluate("(text) => text.scrollWidth <= text.clientWidth")
+    for words in page.locator(".cause, .act").all():
+        assert words.evaluate("(text) => text.scrollWidth <= text.clientWidth")
 
 
 @pytest.mark.parametrize("locale", ["en-US", "zh-CN"])
