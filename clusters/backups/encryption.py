@@ -9,22 +9,27 @@ snapshot.db`.
 import math
 import os
 import re
-import threading
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Generator, Iterable
 from enum import Enum, auto
-from io import BufferedReader, RawIOBase
-from typing import IO, BinaryIO
+from io import RawIOBase
+from itertools import chain
 
 import pyrage
+from cryptography.exceptions import InvalidTag
 from pyrage import x25519
 
+from clusters.backups.age_payload import (
+    BLOCK_BYTES,
+    NONCE_BYTES,
+    TAG_BYTES,
+    PayloadCipher,
+)
 from clusters.core.byte_order import MARK, without_mark
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 
-_CHUNK_SIZE = 1 << 20
-# An age file has a header of random length, a nonce, and a tag for each block.
-MAX_HEADER_BYTES, _NONCE_BYTES, _TAG_BYTES, _BLOCK_BYTES = 4096, 16, 16, 1 << 16
+# The length of a header is random.
+MAX_HEADER_BYTES = 4096
 _HEADER = re.compile(rb"age-encryption\.org/v1\n.*?\n--- \S{43}\n", re.DOTALL)
 
 
@@ -42,7 +47,7 @@ def match_key(start: bytes, identity: str) -> KeyMatch:
         return KeyMatch.UNREADABLE
     try:  # with no block, it fails after it has checked the header
         key = x25519.Identity.from_str(identity)
-        pyrage.decrypt(header[0] + bytes(_NONCE_BYTES), [key])
+        pyrage.decrypt(header[0] + bytes(NONCE_BYTES), [key])
     except pyrage.DecryptError as error:
         if "No matching keys" in str(error):
             return KeyMatch.OTHER
@@ -53,8 +58,8 @@ def match_key(start: bytes, identity: str) -> KeyMatch:
 
 def get_encrypted_size(start: bytes, plain_size: int) -> int:
     """Return the size that a complete file with these first bytes has."""
-    header, blocks = _HEADER.match(start), max(math.ceil(plain_size / _BLOCK_BYTES), 1)
-    overhead = _NONCE_BYTES + blocks * _TAG_BYTES
+    header, blocks = _HEADER.match(start), max(math.ceil(plain_size / BLOCK_BYTES), 1)
+    overhead = NONCE_BYTES + blocks * TAG_BYTES
     return (header.end() if header else 0) + overhead + plain_size
 
 
@@ -104,65 +109,33 @@ def unlock_identity(locked: bytes, passphrase: str) -> str:
 def encrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
     """Encrypt a stream for the identity, holding one chunk in memory at a time."""
     recipient = x25519.Identity.from_str(identity).to_public()
-    return _pipe_through(
-        chunks, lambda source, sink: pyrage.encrypt_io(source, sink, [recipient])
-    )
-
-
-def encrypt_to_file(chunks: Iterable[bytes], identity: str, file: IO[bytes]) -> None:
-    """Encrypt in the calling thread, so that `chunks` may read from the database."""
-    recipient = x25519.Identity.from_str(identity).to_public()
-    source, sink = ChunkReader(chunks), _CheckedWriter(file)
-    try:
-        pyrage.encrypt_io(BufferedReader(source, _CHUNK_SIZE), sink, [recipient])
-    finally:
-        if error := source.error or sink.error:
-            raise error
+    # The header of an empty file, which has a new file key.
+    header = pyrage.encrypt(b"", [recipient])[: -NONCE_BYTES - TAG_BYTES]
+    nonce = os.urandom(NONCE_BYTES)
+    yield header + nonce
+    yield from PayloadCipher(header, nonce, identity).encrypt(chunks)
 
 
 def decrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
     """Decrypt a stream; raise BackendError if it is damaged or has another key."""
-    key = x25519.Identity.from_str(identity)
+    rest, start = iter(chunks), b""
+    while len(start) < BLOCK_BYTES and (chunk := next(rest, None)) is not None:
+        start += chunk
+    if not (header := _HEADER.match(start)):
+        raise _undecryptable_error()
+    end = header.end() + NONCE_BYTES
     try:
-        yield from _pipe_through(
-            chunks, lambda source, sink: pyrage.decrypt_io(source, sink, [key])
-        )
-    except (pyrage.DecryptError, OSError) as error:
-        raise BackendError(
-            say(
-                "A copy cannot be decrypted: it is damaged or was encrypted with "
-                "another key."
-            ),
-            code="copy_damaged",
-        ) from error
+        cipher = PayloadCipher(header[0], start[header.end() : end], identity)
+        yield from cipher.decrypt(chain([start[end:]], rest))
+    except InvalidTag as error:
+        raise _undecryptable_error() from error
 
 
-def _pipe_through(
-    chunks: Iterable[bytes], transform: Callable[[BinaryIO, BinaryIO], None]
-) -> Generator[bytes]:
-    """Run the file-to-file `transform` in a thread and yield its output."""
-    errors: list[BaseException] = []
-    source = ChunkReader(chunks)
-    read_fd, write_fd = os.pipe()
-
-    def run() -> None:
-        try:
-            with os.fdopen(write_fd, "wb") as sink:
-                transform(BufferedReader(source, _CHUNK_SIZE), sink)
-        except Exception as error:  # noqa: BLE001 (the consumer re-raises it)
-            errors.append(source.error or error)
-
-    worker = threading.Thread(target=run, name="seal", daemon=True)
-    worker.start()
-    try:
-        while chunk := os.read(read_fd, _CHUNK_SIZE):
-            yield chunk
-        worker.join()
-        if errors:  # the output is incomplete
-            raise errors[0]
-    finally:
-        os.close(read_fd)  # makes a blocked writer fail
-        worker.join()
+def _undecryptable_error() -> BackendError:
+    text = say(
+        "A copy cannot be decrypted: it is damaged or was encrypted with another key."
+    )
+    return BackendError(text, code="copy_damaged")
 
 
 class ChunkReader(RawIOBase):
@@ -171,7 +144,6 @@ class ChunkReader(RawIOBase):
     def __init__(self, chunks: Iterable[bytes]) -> None:
         self._chunks = iter(chunks)
         self._pending = memoryview(b"")
-        self.error: BaseException | None = None  # the original, unwrapped error
 
     def readable(self) -> bool:
         return True
@@ -182,25 +154,7 @@ class ChunkReader(RawIOBase):
                 self._pending = memoryview(next(self._chunks))
             except StopIteration:
                 return 0
-            except BaseException as error:
-                self.error = error
-                raise
         size = min(len(buffer), len(self._pending))
         buffer[:size] = self._pending[:size]
         self._pending = self._pending[size:]
         return size
-
-
-class _CheckedWriter(RawIOBase):
-    """Writes to a file and keeps the original error, which the age library wraps."""
-
-    def __init__(self, file: IO[bytes]) -> None:
-        self._file = file
-        self.error: BaseException | None = None
-
-    def write(self, data: bytes) -> int:  # type: ignore[override]  # a buffer
-        try:
-            return self._file.write(data)
-        except BaseException as error:
-            self.error = error
-            raise

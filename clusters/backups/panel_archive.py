@@ -23,7 +23,7 @@ from typing import IO, Any
 from clusters.backups.encryption import (
     ChunkReader,
     decrypt_stream,
-    encrypt_to_file,
+    encrypt_stream,
     unlock_identity,
 )
 from clusters.core.errors import BackendError, PanelError
@@ -42,7 +42,7 @@ def write_archive(
 ) -> None:
     """Write the records, holding one of them in memory at a time."""
     file.write(b"%b%d %b\n" % (_MAGIC, FORMAT, base64.b64encode(locked_identity)))
-    encrypt_to_file(_compress(records), identity, file)
+    file.writelines(encrypt_stream(_compress(records), identity))
     file.flush()
 
 
@@ -93,7 +93,7 @@ class ArchiveReader:
         try:
             with closing(chunks):
                 yield from gzip.GzipFile(fileobj=BufferedReader(ChunkReader(chunks)))
-        except (BackendError, EOFError, gzip.BadGzipFile, zlib.error) as error:
+        except (BackendError, EOFError, OSError, zlib.error) as error:
             raise _damaged_error() from error
 
 
