@@ -31,7 +31,7 @@ from tests.scenarios.panels import ports
 from tests.up.panels import Panel, until
 
 MB = int(os.environ.get("BENCH_LARGE_MB") or 4295)
-RESTORE_TARGET = 1.1
+COPY_TARGET, DRILL_TARGET, RESTORE_TARGET = 1.2, 2.2, 1.1
 # With its key and headers, such a value fills four pages.
 _VALUE_BYTES, _KEYS_PER_MB = 16_200, 61
 # A member keeps its last 5,000 or more writes in memory, so they must be small.
@@ -50,8 +50,8 @@ def measure(count: int) -> list[Outcome]:
         sides = _LargeSides(panel, api, etcd)
         compared = {
             "snapshot": (SNAPSHOT_TARGET, count, sides.saves, sides.saves_by_tool),
-            "copy": (None, count, sides.copies, sides.copies_by_tool),
-            "drill": (None, 1, sides.drills, sides.drills_by_tool),
+            "copy": (COPY_TARGET, count, sides.copies, sides.copies_by_tool),
+            "drill": (DRILL_TARGET, 1, sides.drills, sides.drills_by_tool),
             "restore": (
                 RESTORE_TARGET,
                 1,
