@@ -8,14 +8,17 @@ import secrets
 import shutil
 import sys
 import tempfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from itertools import takewhile
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 from clusters.core.errors import BackendError
 from clusters.core.text import NOTHING, Text, quote, say
+
+# Start writeback after this many bytes, so the disk works while more data arrives.
+_WRITEBACK_BYTES = 8 * 1024**2
 
 
 @contextmanager
@@ -119,7 +122,20 @@ def write_secret(path: Path, text: str) -> None:
     sync_folder(path.parent)
 
 
-def start_writeback(file: int, start: int, end: int) -> None:
+def write_durably(file: IO[bytes], chunks: Iterable[bytes]) -> int:
+    """Fill and fsync a new file, and return its size."""
+    size = flushed = 0
+    for chunk in chunks:
+        size += file.write(chunk)
+        if size - flushed >= _WRITEBACK_BYTES:
+            _start_writeback(file.fileno(), flushed, size)
+            flushed = size
+    file.flush()
+    os.fsync(file.fileno())
+    return size
+
+
+def _start_writeback(file: int, start: int, end: int) -> None:
     """Start flushing part of a large file, to shorten the final fsync.
 
     The data is durable only after that fsync.

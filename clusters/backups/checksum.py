@@ -3,6 +3,7 @@
 import hashlib
 from collections.abc import Iterable, Iterator
 
+from clusters.backups.overlap import process_beside
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 
@@ -44,10 +45,13 @@ class ChecksumError(BackendError):
 def verify_checksum(chunks: Iterable[bytes], sha256: str) -> Iterator[bytes]:
     """Yield the chunks, then raise ChecksumError if their SHA-256 differs."""
     digest = hashlib.sha256()
-    for chunk in chunks:
-        digest.update(chunk)
-        yield chunk
-    if sha256 and digest.hexdigest() != sha256:
+    yield from process_beside(chunks, digest.update)
+    require_checksum(digest.hexdigest(), sha256)
+
+
+def require_checksum(found: str, expected: str) -> None:
+    """Raise ChecksumError if a SHA-256 is expected, and another was found."""
+    if expected and found != expected:
         text = say(
             "The data read back from the destination differs from the data written."
         )

@@ -39,11 +39,14 @@ from clusters.backups.encryption import (
     unlock_identity,
 )
 from clusters.backups.object_stores import (
+    CHUNK_BYTES,
     ListedFile,
     Store,
     list_folder_files,
     open_bucket_store,
     open_folder_store,
+    read_folder_file,
+    write_folder_file,
 )
 from clusters.core.backups import panel_archives
 from clusters.core.backups.change_log import SEGMENT_FOLDER
@@ -65,7 +68,6 @@ from clusters.disk import sync_folder, translate_os_errors
 _DATA_SUFFIX, _MANIFEST_SUFFIX, _ENCRYPTED_SUFFIX = ".db", ".json", ".age"
 # S3's limits for multipart uploads: 10,000 parts, less a margin for encryption.
 _MIN_PART_BYTES, _MAX_PARTS = 5 << 20, 9_900
-_READ_BYTES = 1 << 20
 _MAX_MANIFEST_BYTES = 1 << 20
 _TLS_KEYS_FILE = "tls-keys.age"
 # Enough for the records of about 50,000 client certificates.
@@ -76,7 +78,7 @@ _WITHOUT_KEY_FILE = say(
     "itself. Otherwise these copies cannot be read: use another folder."
 )
 # Matches only names that the panel creates; other files on the disk or bucket are not
-# its own. In a folder, the client writes to NAME#1 and then renames the file.
+# its own. In a folder, a file is written to NAME#NUMBER and then renamed.
 _OWN_FILE = re.compile(
     r"((?P<key>[^/]+/\d{4}-\d\d-\d\dT[\d-]{8}Z-r\d[-\w]*)"
     rf"\.(db|json)(\.age)?|{panel_archives.NAME.pattern})"
@@ -403,6 +405,11 @@ class SnapshotDestination:
 
     def _upload(self, name: str, chunks: Iterable[bytes], size: int) -> int:
         """Return the bytes written; `size` is only an estimate."""
+        if not self._location.is_bucket:
+            with self._translate_errors():
+                size = write_folder_file(Path(self._location.address, name), chunks)
+            self._sync(name)
+            return size
         written = 0
 
         def count() -> Iterator[bytes]:
@@ -420,14 +427,19 @@ class SnapshotDestination:
                 chunk_size=max(_MIN_PART_BYTES, size // _MAX_PARTS),
                 max_concurrency=2,
             )
-        self._sync(name)
         return written
 
     def _download(self, key: str, suffix: str, offset: int = 0) -> Generator[bytes]:
+        name = f"{key}{suffix}"
         options: Any = {"range": {"offset": offset}} if offset else None
         with self._translate_errors(reading=key):
-            found = obstore.get(self._store, f"{key}{suffix}", options=options)
-        return self._stream(key, map(bytes, found.stream(min_chunk_size=_READ_BYTES)))
+            found = obstore.get(self._store, name, options=options)
+        chunks = (
+            map(bytes, found.stream(min_chunk_size=CHUNK_BYTES))
+            if self._location.is_bucket
+            else read_folder_file(Path(self._location.address, name), offset)
+        )
+        return self._stream(key, chunks)
 
     def _stream(self, key: str, chunks: Iterable[bytes]) -> Generator[bytes]:
         with self._translate_errors(reading=key):

@@ -17,6 +17,7 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import Text, join_sentences, quote, say
 
 UNSUPPORTED, MISSING = "place_unsupported", "copy_missing"
+_NOT_PARTIAL = "Received non-partial response when range requested"
 # Error codes that mean a bad copy rather than an unreachable destination.
 DAMAGED_COPY_CODES = ("copy_altered", "copy_damaged", MISSING)
 # Azure deletes in batches, whose errors have the second form.
@@ -106,6 +107,10 @@ _REFUSAL_ADVICE = {
     ),
     "RequestTimeTooSkewed": say("Correct the clock of the panel's machine."),
 }
+
+
+class RangeIgnoredError(Unavailable):
+    """The server sent a whole file, although a part was requested."""
 
 
 @contextmanager
@@ -319,6 +324,12 @@ def _translate_message(message: str) -> BackendError:
 
 
 def _connection_error(message: str) -> Unavailable:
+    if _NOT_PARTIAL in message:
+        return RangeIgnoredError(
+            say("The connection broke, and the server cannot continue a download."),
+            code="place_silent",
+            advice=say("Check the link to the server, and any proxy in between."),
+        )
     if _BROKEN_BODY in message:
         return Unavailable(
             say("The connection broke or stalled during a transfer."),

@@ -1,36 +1,37 @@
 """Download a file from a destination, and continue where an earlier attempt stopped.
 
-The stored bytes are collected first, because decryption cannot begin in the middle.
+The content is used as it arrives. Its stored bytes also go into a part file, which the
+next attempt reads before it requests the rest. So no unverified plaintext is kept.
 """
 
 import hashlib
-import os
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable
 from contextlib import closing
 from functools import partial
 from pathlib import Path
-from typing import IO, NamedTuple
+from typing import NamedTuple
 
-from clusters.backups.checksum import verify_checksum
 from clusters.backups.destination import SnapshotDestination
-from clusters.backups.destination_errors import is_damage
+from clusters.backups.destination_errors import RangeIgnoredError, is_damage
 from clusters.backups.folder import (
     DOWNLOAD_SUFFIX,
     PART_SUFFIX,
     SnapshotFolder,
     find_downloads,
 )
+from clusters.backups.overlap import process_beside
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError, Unavailable
 from clusters.disk import translate_os_errors
 
 _CHUNK_BYTES = 1 << 20
+_MAX_RESTARTS = 2
 
 
 class Observer(NamedTuple):
     """The callbacks of a download. If one raises, the next attempt continues."""
 
-    # Called for each chunk, also in other threads.
+    # Called for each chunk.
     check: Callable[[], None]
     # Gets the bytes that are still to come.
     require_space: Callable[[int], None] = lambda _size: None
@@ -48,8 +49,8 @@ def download_snapshot(
 
     def save(stored: Iterable[bytes]) -> None:
         folder.discard_partial(manifest.key)
-        chunks = verify_checksum(files.decrypt(stored), manifest.sha256)
-        folder.save(manifest, _checking(chunks, observer), observer.check)
+        chunks = files.decrypt(stored)
+        folder.save(manifest, chunks, observer.check, sha256=manifest.sha256)
 
     path = files.data_path(manifest.key)
     download_file(files, path, folder.data(manifest.key), observer, save)
@@ -62,68 +63,77 @@ def download_file(
     observer: Observer,
     use: Callable[[Iterable[bytes]], None],
 ) -> None:
-    """Collect a file next to `beside`, pass it to `use`, and delete it.
+    """Pass a file's chunks to `use`, and keep them next to `beside` until it returns.
 
-    `use` raises BackendError if the content is damaged.
+    `use` raises BackendError if the content is damaged. It is called again if the
+    download starts over.
     """
-    size, version = files.stat(path)
-    observer.check()  # that call may have hung until the caller gave up
-    tag = hashlib.sha256(version.encode()).hexdigest()[:16]
-    part = beside.with_suffix(f"{DOWNLOAD_SUFFIX}{tag}{PART_SUFFIX}")
-    with translate_os_errors(part.parent):
-        part.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        for other in find_downloads(beside) - {part}:
-            other.unlink()  # the file was replaced since
-        is_continued = part.exists()
-        with part.open("a+b") as file:
-            _complete(file, partial(files.read_file, path), size, observer)
-    try:
-        use(_read(part))
-    except BackendError as error:
-        if not is_damage(error):
-            raise
-        part.unlink(missing_ok=True)
-        if not is_continued:
-            raise
-        # A power loss may have damaged the earlier part, so the copy is not to blame.
-        download_file(files, path, beside, observer, use)
-    part.unlink(missing_ok=True)
-
-
-def _read(part: Path) -> Iterator[bytes]:
-    with translate_os_errors(part), part.open("rb") as file:
-        yield from iter(partial(file.read, _CHUNK_BYTES), b"")
-
-
-def _complete(
-    file: IO[bytes],
-    read: Callable[[int], Generator[bytes]],
-    size: int,
-    observer: Observer,
-) -> None:
-    """Reconnect for as long as each connection delivers something."""
-    if not size:  # a proxy may answer HEAD so, and the file may be complete already
-        file.truncate(0)
-    while (start := file.seek(0, os.SEEK_END)) < size or not size:
-        observer.require_space(size - start)
+    for restarts in range(_MAX_RESTARTS + 1):
+        download = _Download(files, path, beside, observer)
         try:
-            with closing(read(start)) as chunks:
-                _append(file, chunks, size, observer)
-        except Unavailable:
-            if file.tell() == start:
+            with closing(download.read()) as chunks:
+                use(chunks)
+        except BackendError as error:
+            if not (is_damage(error) or isinstance(error, RangeIgnoredError)):
+                raise
+            download.discard()
+            # The copy is not to blame if it was replaced in between, or if a power
+            # loss has damaged the earlier part.
+            if not download.is_continued or restarts == _MAX_RESTARTS:
                 raise
         else:
+            download.discard()
             return
 
 
-def _append(
-    file: IO[bytes], chunks: Iterable[bytes], size: int, observer: Observer
-) -> None:
-    for chunk in _checking(chunks, observer):
-        observer.advance(file.write(chunk), file.tell(), size)
+class _Download:
+    """One pass over a file. It `is_continued` unless one response had all chunks."""
 
+    def __init__(
+        self, files: SnapshotDestination, path: str, beside: Path, observer: Observer
+    ) -> None:
+        self.is_continued = False
+        self._read, self._observer = partial(files.read_file, path), observer
+        self._size, version = files.stat(path)
+        observer.check()  # that call may have hung until the caller gave up
+        tag = hashlib.sha256(version.encode()).hexdigest()[:16]
+        self._part = beside.with_suffix(f"{DOWNLOAD_SUFFIX}{tag}{PART_SUFFIX}")
+        with translate_os_errors(beside.parent):
+            beside.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            for other in find_downloads(beside) - {self._part}:
+                other.unlink()  # the file was replaced since
 
-def _checking(chunks: Iterable[bytes], observer: Observer) -> Iterator[bytes]:
-    for chunk in chunks:
-        observer.check()
-        yield chunk
+    def discard(self) -> None:
+        self._part.unlink(missing_ok=True)
+
+    def read(self) -> Generator[bytes]:
+        # A proxy may answer HEAD without a size, and the part may be complete already.
+        mode = "a+b" if self._size else "w+b"
+        with translate_os_errors(self._part.parent), self._part.open(mode) as part:
+            part.seek(0)
+            while chunk := part.read(_CHUNK_BYTES):
+                self.is_continued = True
+                self._observer.check()
+                yield chunk
+            rest = self._receive(current := part.tell())
+            with closing(rest), closing(process_beside(rest, part.write)) as chunks:
+                for chunk in chunks:
+                    current += len(chunk)
+                    self._observer.advance(len(chunk), current, self._size)
+                    yield chunk
+
+    def _receive(self, offset: int) -> Generator[bytes]:
+        """Reconnect for as long as each connection delivers something."""
+        while (start := offset) < self._size or not self._size:
+            self.is_continued = start > 0
+            self._observer.require_space(self._size - start)
+            try:
+                for chunk in self._read(start):
+                    self._observer.check()
+                    offset += len(chunk)
+                    yield chunk
+            except Unavailable:
+                if offset == start:
+                    raise
+            else:
+                return

@@ -14,9 +14,10 @@ from glob import escape
 from pathlib import Path
 from typing import Any
 
-from clusters.backups.checksum import Checksum
+from clusters.backups.checksum import Checksum, require_checksum
 from clusters.backups.contents import read_compaction_mark
 from clusters.backups.drill_folders import DrillFolders
+from clusters.backups.overlap import process_beside
 from clusters.backups.staged_keys import KeyStaging
 from clusters.backups.uploads import UploadStaging
 from clusters.core.backups.manifest import KEY, Manifest
@@ -25,15 +26,13 @@ from clusters.core.text import say
 from clusters.disk import (
     make_folder,
     read_json,
-    start_writeback,
     sync_folder,
     translate_os_errors,
+    write_durably,
 )
 
 PART_SUFFIX, DOWNLOAD_SUFFIX = ".part", ".download-"
 _DATA_SUFFIX, _MANIFEST_SUFFIX = ".db", ".json"
-# Start writeback after this many bytes, so the disk works while more data arrives.
-_WRITEBACK_BYTES = 8 * 1024**2
 
 
 class SnapshotFolder:
@@ -79,19 +78,21 @@ class SnapshotFolder:
         chunks: Iterable[bytes],
         guard: Callable[[], None],
         complete: Callable[[Manifest, Path], Manifest] = lambda manifest, _: manifest,
+        *,
+        sha256: str = "",
     ) -> Manifest:
         """Write a snapshot, verify its checksum, and then rename it into place.
 
         `guard` raises if another worker has taken over. `complete` adds to the manifest
         what was unknown before the copy, and raises if that is unavailable. It may
-        change the revision, and so the key.
+        change the revision, and so the key. `sha256` is the one that a copy must have.
         """
         data = self.data(manifest.key)
         parts = [data_part := _part_path(data)]
         with translate_os_errors(data.parent):
             make_folder(data.parent)
             try:
-                size, digest = _write_data(data_part, chunks)
+                size, digest = _write_data(data_part, chunks, sha256)
                 manifest = replace(manifest, size=size, sha256=digest)
                 manifest = complete(manifest, data_part)
                 # At a compacted revision, HashKV reports the previous compaction.
@@ -244,22 +245,15 @@ def _iter_complete_keys(folder: Path) -> Iterator[str]:
             yield key
 
 
-def _write_data(path: Path, chunks: Iterable[bytes]) -> tuple[int, str]:
+def _write_data(path: Path, chunks: Iterable[bytes], sha256: str) -> tuple[int, str]:
     """Write the file and return its size and SHA-256.
 
     Raises Unavailable if the checksum trailer does not match.
     """
-    checksum, size, flushed = Checksum(), 0, 0
+    checksum = Checksum()
     with path.open("xb") as file:
-        for chunk in chunks:
-            file.write(chunk)
-            size += len(chunk)
-            checksum.update(chunk)
-            if size - flushed >= _WRITEBACK_BYTES:
-                start_writeback(file.fileno(), flushed, size)
-                flushed = size
-        file.flush()
-        os.fsync(file.fileno())
+        size = write_durably(file, process_beside(chunks, checksum.update))
+    require_checksum(checksum.file_sha256, sha256)
     if not checksum.is_valid:
         text = say("The received snapshot is corrupt: its checksum does not match.")
         raise Unavailable(text, code="snapshot_damaged")

@@ -1,9 +1,9 @@
-"""Object store clients for S3, Azure Blob Storage and folders, and folder listing."""
+"""Object store clients for S3, Azure Blob Storage and folders, and folder access."""
 
 import os
 import threading
 import uuid
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -24,7 +24,7 @@ from clusters.core.backups.destinations import DestinationAddress, DestinationSe
 from clusters.core.backups.panel_archives import FOLDER_PREFIX
 from clusters.core.errors import BackendError
 from clusters.core.text import say
-from clusters.disk import translate_os_errors
+from clusters.disk import translate_os_errors, write_durably
 
 # The client's read timeout runs from the start of a request to the head of the
 # response, and then between chunks. Sending does not reset it, so for an upload it
@@ -33,6 +33,7 @@ READ_TIMEOUT = timedelta(seconds=30)
 UPLOAD_TIMEOUT = timedelta(minutes=15)
 # A short outage should cost one part, not the whole upload.
 UPLOAD_RETRIES = 10
+CHUNK_BYTES = 1 << 20
 _RETRIES = 2
 _LOCAL_HOSTS = "localhost,127.0.0.0/8,::1,169.254.0.0/16"
 _ALL_HOSTS = "*,0.0.0.0/0,::/0"
@@ -191,6 +192,30 @@ def open_folder_store(location: DestinationAddress) -> LocalStore:
         pass  # the client retries forever where no file can be created
     with translate_store_errors():
         return LocalStore(location.address)
+
+
+def read_folder_file(path: Path, offset: int) -> Iterator[bytes]:
+    """Read in large chunks. The client switches threads for every 8 KiB."""
+    with path.open("rb") as file:
+        file.seek(offset)
+        while chunk := file.read(CHUNK_BYTES):
+            yield chunk
+
+
+def write_folder_file(path: Path, chunks: Iterable[bytes]) -> int:
+    """Replace a file once it is on disk, and return its size.
+
+    The client would leave all flushing until the end.
+    """
+    path.parent.mkdir(parents=True, exist_ok=True)
+    part = path.with_name(f"{path.name}#{uuid.uuid4().int % 10**9}")
+    try:
+        with part.open("xb") as file:
+            size = write_durably(file, chunks)
+        part.replace(path)
+    finally:
+        part.unlink(missing_ok=True)
+    return size
 
 
 class ListedFile(NamedTuple):

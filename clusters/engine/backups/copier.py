@@ -114,13 +114,14 @@ class SnapshotCopier:
 
     def _fetch(self, manifest: Manifest) -> None:
         folder = self._catalog.folder
+        folder.discard_partial(manifest.key)
         room = folder.free() + folder.measure_downloads(manifest.key)
         if room >= 2 * manifest.size + DISK_NEEDED:
             download_snapshot(self._files, manifest, folder, Observer(self._pace.check))
             return
         folder.clean_up(manifest.key)  # only the decrypted file fits
-        chunks = verify_checksum(self._files.read_chunks(manifest.key), manifest.sha256)
-        folder.save(manifest, self._pace.wrap(chunks), self._pace.check)
+        chunks = self._pace.wrap(self._files.read_chunks(manifest.key))
+        folder.save(manifest, chunks, self._pace.check, sha256=manifest.sha256)
 
     def _record_damage(self, copies: QuerySet[PlaceCopy], error: BackendError) -> None:
         """Mark the copy that could not be read, and raise any other error."""
