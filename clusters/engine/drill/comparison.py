@@ -1,6 +1,12 @@
 """Compare a drill's recovered data with the cluster, or with its recorded hash."""
 
-from collections.abc import Callable
+import threading
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager, suppress
+from typing import Any
+
+from django.db import connection
 
 from clusters.backups.contents import read_last_revision
 from clusters.core.backups.drill import DIFFERS, ComparedWith
@@ -16,14 +22,46 @@ from clusters.etcd.keyspace.digest import digest_keys, read_pages
 from clusters.models import Cluster
 
 
-def record_cluster_digest(work: Workspace, cluster: Cluster) -> None:
-    """Hash the cluster's keys, once for each chosen revision."""
-    if work.progress.why_not_compared:
-        return
+class _UnneededError(Exception):
+    """The drill has failed, or chooses another revision."""
+
+
+@contextmanager
+def hashing_cluster(work: Workspace, cluster: Cluster) -> Iterator[None]:
+    """Hash the cluster's keys beside the block, once for each chosen revision.
+
+    It begins at once, because etcd may soon compact the revision.
+    """
+    has_failed = threading.Event()
+
+    def paced(pages: Iterable[Any]) -> Iterator[Any]:
+        for page in work.paced(pages):
+            if has_failed.is_set() or not work.progress.source:
+                raise _UnneededError
+            yield page
+
+    def run() -> None:
+        with closing(connection), suppress(_UnneededError):
+            if not work.progress.why_not_compared:
+                _record_digest(work, cluster, paced)
+
+    with ThreadPoolExecutor(1, "drill") as thread:
+        hashing = thread.submit(run)
+        try:
+            yield
+        except BackendError:
+            has_failed.set()
+            raise
+    hashing.result()
+
+
+def _record_digest(
+    work: Workspace, cluster: Cluster, paced: Callable[[Iterable[Any]], Iterator[Any]]
+) -> None:
     try:
         with prepare_session(cluster)(NUL) as session:
             pages = read_pages(session, work.progress.revision)
-            work.progress.cluster_digest = digest_keys(work.paced(pages)).sha256
+            work.progress.cluster_digest = digest_keys(paced(pages)).sha256
         why = say(
             "The cluster was written to while the snapshot was taken, so the two "
             "cannot be compared key by key."

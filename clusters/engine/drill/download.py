@@ -25,12 +25,14 @@ from clusters.engine.backups.copy_inspection import (
     CopyInspector,
     open_read_only,
 )
-from clusters.engine.drill.comparison import record_cluster_digest
+from clusters.engine.drill.comparison import hashing_cluster
 from clusters.engine.drill.selection import UnusableBackupError, select_data
 from clusters.engine.drill.workspace import Workspace, parse_segments
 from clusters.models import Cluster, Operation, Place
 
-SLICE_SECONDS = 60.0
+# The next slice must decrypt the downloaded part again, so a slice is long. At each
+# checkpoint it saves its progress, or ends if another operation waits for a worker.
+SLICE_SECONDS, CHECKPOINT_SECONDS = 30 * 60.0, 60.0
 # Segments are uploaded in parallel and merged, so one listing may show a false gap.
 GAP_PAUSE_SECONDS, _GAP_LISTINGS = 2.0, 3
 _MAX_LISTINGS = 20
@@ -102,20 +104,21 @@ class _Download:
         self._log = ChangeLogFolder(work.folder.root, uuid)
         self._observer = Observer(work.pace, work.require_space, self._advance)
         self._until = time.monotonic() + SLICE_SECONDS
+        self._checkpoint_at: float | None = None
 
     def run(self) -> bool:
         work = self._work
         if not work.progress.source:
             self._select()
-        with work.timing():
-            self._fetch_segments()  # first, because a merge soon deletes them
-        record_cluster_digest(work, self._cluster)
-        if work.progress.archive:
-            self._check_archive(*work.progress.archive)
-        with work.timing():
-            self._fetch_snapshot()
-        if work.report.files:
-            raise self._inspector.build_error(work.report.files)
+        with hashing_cluster(work, self._cluster):
+            with work.timing():
+                self._fetch_segments()  # first, because a merge soon deletes them
+            if work.progress.archive:
+                self._check_archive(*work.progress.archive)
+            with work.timing():
+                self._fetch_snapshot()
+            if work.report.files:
+                raise self._inspector.build_error(work.report.files)
         return True
 
     def _select(self) -> None:
@@ -229,5 +232,11 @@ class _Download:
 
     def _check_time(self) -> None:
         self._work.pace()
-        if time.monotonic() > self._until or shutdown.is_stop_requested():
+        if (now := time.monotonic()) > self._until or shutdown.is_stop_requested():
             raise _UnfinishedError
+        if self._checkpoint_at and now >= self._checkpoint_at:
+            if Operation.claimable().exclude(pk=self._work.job.operation).exists():
+                raise _UnfinishedError
+            self._work.save()
+            self._checkpoint_at = None
+        self._checkpoint_at = self._checkpoint_at or now + CHECKPOINT_SECONDS

@@ -17,7 +17,6 @@ from clusters.core.health.revision_times import RevisionTimes
 from clusters.core.keyspace.encoding import NUL
 from clusters.core.text import Text, say
 from clusters.engine import wiring
-from clusters.engine.drill.comparison import record_cluster_digest
 from clusters.engine.drill.workspace import Workspace, parse_segments
 from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.keyspace.access import prepare_session
@@ -40,7 +39,7 @@ class UnusableBackupError(BackendError):
 
 
 def select_data(work: Workspace, files: ChangeLogDestination, cluster: Cluster) -> None:
-    """Store the files to download, the lost writes and the cluster's digest."""
+    """Store the files to download, and the lost writes."""
     # Before the listing: a write that follows it is not lost by the destination.
     reached, now = _read_revision(cluster), timezone.now().timestamp()
     began = time.monotonic()
@@ -79,10 +78,6 @@ def select_data(work: Workspace, files: ChangeLogDestination, cluster: Cluster) 
     replaced = say("The cluster's data was replaced outside the panel.")
     progress.cluster_digest = ""
     progress.why_not_compared = {} if is_current else replaced.as_json()
-    # etcd may soon compact the revision. After a repeated listing the segments come
-    # first, or a merge could delete them again during the hashing.
-    if progress.listings == 1:
-        record_cluster_digest(work, cluster)
     progress.source = source.as_json()
 
 

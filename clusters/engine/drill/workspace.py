@@ -59,6 +59,7 @@ class Workspace:
         self.job = job
         self.folder = SnapshotFolder(snapshots.drills.create(job.operation))
         self.is_abandoned = False
+        self._timed_since: float | None = None
         self._path = self.folder.root / "progress.json"
         stored = read_json(self._path)
         self.report = DrillReport.from_json(stored.pop("report", {"passed": False}))
@@ -85,6 +86,8 @@ class Workspace:
     def save(self) -> None:
         self.job.guard()
         content = asdict(self.progress) | {"report": self.report.as_json()}
+        if self._timed_since is not None:
+            content["seconds"] += time.monotonic() - self._timed_since
         with translate_os_errors(self.folder.root):
             write_json(self._path, content, durable=True)
 
@@ -100,11 +103,12 @@ class Workspace:
 
     @contextmanager
     def timing(self) -> Iterator[None]:
-        began = time.monotonic()
+        began = self._timed_since = time.monotonic()
         try:
             yield
         finally:
             self.progress.seconds += time.monotonic() - began
+            self._timed_since = None
 
     def require_space(self, size: int) -> None:
         self.pace()

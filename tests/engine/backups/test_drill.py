@@ -5,6 +5,7 @@ import socket
 import sys
 import threading
 from datetime import timedelta
+from unittest.mock import Mock
 
 import pytest
 from django.db.models import F
@@ -19,6 +20,7 @@ from clusters.backups.folder import SnapshotFolder
 from clusters.core.backups.destinations import DestinationRequest
 from clusters.core.errors import ConflictError, NotFoundError, Unavailable
 from clusters.core.text import quote
+from clusters.disk import read_json
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine.backups import scheduler
 from clusters.engine.backups.drill_scheduler import start_due_drill
@@ -374,6 +376,33 @@ def test_a_download_continues_after_a_slice_or_an_outage(
     report = drill()
     assert (report.passed, report.downloaded_bytes) == (True, size)
     assert offsets == [0, part, 2 * part]
+
+
+@pytest.mark.parametrize("others_wait", [False, True])
+def test_a_download_saves_its_progress_and_yields_only_to_other_operations(
+    nas, drill, home, monkeypatch, others_wait
+):
+    read, offsets, saved = destination.SnapshotDestination.read_file, [], []
+
+    def read_in_thirds(files, key, offset):
+        offsets.append(offset)
+        content = b"".join(read(files, key, 0))
+        for start in range(offset, len(content), third):
+            saved.extend(map(read_json, home.glob(".drill*/progress.json")))
+            yield content[start : start + third]
+
+    third, waiting = Snapshot.objects.get().size // 3 + 1, Mock(wraps=Operation)
+    waiting.objects = Operation.objects
+    if others_wait:
+        waiting.claimable = Mock()
+    monkeypatch.setattr(download, "Operation", waiting)
+    monkeypatch.setattr(destination.SnapshotDestination, "read_file", read_in_thirds)
+    monkeypatch.setattr(download, "CHECKPOINT_SECONDS", 0)
+    assert drill().passed
+    assert offsets == ([0, 2 * third] if others_wait else [0])
+    assert saved[-1]["report"]["downloaded_bytes"] == 2 * third
+    assert saved[-1]["source"]
+    assert saved[-1]["seconds"] > 0
 
 
 @pytest.mark.parametrize("is_preempted", [True, False])

@@ -9,7 +9,7 @@ from clusters.actions.backups.destination_repair import repair_destination
 from clusters.actions.backups.drill import start_drill
 from clusters.backups.change_log import CHANGES, pack_records
 from clusters.engine import wiring
-from clusters.engine.drill import download
+from clusters.engine.drill import comparison, download
 from clusters.engine.health import full_check
 from clusters.engine.steps import drill as steps
 from clusters.models import ChangeSegment, DrillResult, Operation, Snapshot
@@ -98,10 +98,38 @@ def test_loss_and_digest_are_those_at_the_listing(log, keys, monkeypatch):
     began = time.time()
     full_check.observe_cluster(keys.cluster)
     put(keys, e="lost", f="lost")
-    after_listing(monkeypatch, lambda: compact(keys))
+    fetch = download._Download._fetch_snapshot
+
+    def compact_and_fetch(self):
+        until(lambda: self._work.progress.cluster_digest)
+        compact(keys)
+        fetch(self)
+
+    monkeypatch.setattr(download._Download, "_fetch_snapshot", compact_and_fetch)
     report = drill(log)
     assert (report.compared_with, report.lost_revisions) == ("cluster", 2)
     assert 0 < report.lost_seconds < time.time() - began
+
+
+@pytest.mark.parametrize(
+    ("compacts", "compared_with"), [(False, "cluster"), (True, "nothing")]
+)
+def test_the_download_does_not_wait_for_the_clusters_keys(
+    log, keys, monkeypatch, compacts, compared_with
+):
+    read = comparison.read_pages
+
+    def read_after_download(session, revision):
+        until(lambda: list(log.catalog.folder.root.glob(".drill*/*/*.db")))
+        put(keys, b="later")
+        if compacts:
+            compact(keys)
+        return read(session, revision)
+
+    monkeypatch.setattr(comparison, "read_pages", read_after_download)
+    report = drill(log)
+    assert (report.passed, report.compared_with) == (True, compared_with)
+    assert ("has compacted" in str(report.comparison)) == compacts
 
 
 def test_a_compaction_after_the_base_still_allows_the_comparison(log, keys):
