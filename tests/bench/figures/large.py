@@ -11,11 +11,13 @@ import os
 import shutil
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from datetime import datetime
 from functools import partial
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pyrage
 
 from clusters.etcd.compat import etcdrpc, open_client
@@ -84,6 +86,7 @@ class _LargeSides(Sides):
         self.snapshot = self.newest()
         self.file = panel.home.path / self.snapshot["path"]
         self.destination, self.encrypted = self.aside / "nas", self.aside / "copy.age"
+        self._root = psutil.Process(panel.process.pid)
         self.identity = pyrage.x25519.Identity.generate()
 
     def saves(self, number: int) -> pairs.Timed:
@@ -98,8 +101,24 @@ class _LargeSides(Sides):
         body = {"name": "nas", "address": str(self.destination)}
         began = time.monotonic()
         self.api.rest.call("POST", "/destinations/", body | {"passphrase": "p" * 20})
-        until(lambda: any(self.destination.glob("*/*.json.age")), TIMEOUT)
-        return time.monotonic() - began, {}
+        added = time.monotonic() - began
+        self._await_file("*/*.db.age*")
+        opened = time.monotonic() - began
+        self._await_file("*/*.json.age")
+        took = time.monotonic() - began
+        # The read-back that follows would slow down the next measurement.
+        until(lambda: not self._is_syncing(), TIMEOUT)
+        return took, {"test": added, "key": opened - added, "transfer": took - opened}
+
+    def _await_file(self, pattern: str) -> None:
+        until(lambda: any(self.destination.glob(pattern)), TIMEOUT, max_interval=0.05)
+
+    def _is_syncing(self) -> bool:
+        for process in self._root.children(recursive=True):
+            with suppress(psutil.Error):
+                if "clusters.engine.backups.sync_process" in process.cmdline():
+                    return True
+        return False
 
     def copies_by_tool(self, _number: int) -> pairs.Timed:
         self.encrypted.unlink(missing_ok=True)
