@@ -100,7 +100,8 @@ for folder in $PATH "${program%/*}"; do
   ! "$folder/etcdutl" snapshot restore --help 2>&1 | grep -q bump-revision ||
     show tools "$folder"
 done; unset IFS"""
-_CURL = "curl -q --silent --globoff --noproxy '*' --proto =http,https --max-time 1"
+# A peer port takes HTTP/2 for gRPC.
+_CURL = "curl -q -s --http1.1 --globoff --noproxy '*' --proto =http,https --max-time 1"
 _PEER_FILES = {
     "--cacert": "trusted-ca-file",
     "--cert": "cert-file",
