@@ -25,7 +25,7 @@ from clusters.engine.repair.stalled_learner import restart_if_stalled
 
 Result = TypeVar("Result")
 
-_PAUSE_SECONDS = 0.2
+_PAUSE_SECONDS = 0.1
 # An election, or a member that catches up, changes the facts for a moment.
 _SETTLE_SECONDS = 8
 # A member gets this long to serve, and longer if it must receive or load much data.
