@@ -18,6 +18,7 @@ from clusters.models import (
     ChangeRecorder,
     ChangeSegment,
     Check,
+    Installation,
     MetricScrape,
     Observation,
     Operation,
@@ -73,7 +74,8 @@ def fill() -> None:
 
 
 def refresh() -> None:
-    """Mark all observations as current; stale ones are shown as unknown."""
+    """Mark all observations and the worker as current, so that no page warns."""
+    Installation.objects.update(last_task_at=Now())
     Observation.objects.update(seen_at=Now())
     ChangeRecorder.objects.update(confirmed_at=time.time())
 

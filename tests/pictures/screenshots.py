@@ -42,8 +42,9 @@ def take_screenshots(home: Path, chromium: Path, folder: Path) -> Iterator[Path]
     web.environment["ETCDPANEL_LOG_LEVEL"] = "ERROR"  # no broker runs
     web.prepare()
     try:
-        web.start()
         with sync_playwright() as playwright, real_keys.running(home / "real") as real:
+            sample_data.refresh()
+            web.start()
             browser = playwright.chromium.launch(
                 executable_path=write_launcher(chromium, home),
                 args=["--no-sandbox", "--disable-gpu"],
