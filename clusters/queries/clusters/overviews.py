@@ -183,8 +183,8 @@ def overview(
     pages = max(1, -(-matching // limit))
     page = min(max(page, 1), pages)
     versions = _known_versions() if sort.removeprefix("-") == "version" else ()
-    # A kept statement takes up to 300 KB, and searches and pages are countless.
-    read_ids = _select_ids if search or page > 1 else _read_ids
+    # A kept statement takes up to 300 KB, and each typed letter is a new search.
+    read_ids = _select_ids if search else _read_ids
     shown = _load_clusters(list(read_ids(search, state, sort, versions, page, limit)))
     overview_rows, shared = split_destination_findings(_overview_rows(shown))
     stale = (row.verdict for row in overview_rows if row.verdict.is_out_of_date)
