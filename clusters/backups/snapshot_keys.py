@@ -32,7 +32,8 @@ class SnapshotKeys:
     Run `index` to its end before reading. Once `has_failed`, only close it.
     """
 
-    def __init__(self, path: Path, sha256: str, prefix: bytes) -> None:
+    def __init__(self, path: Path, sha256: str | None, prefix: bytes) -> None:
+        """Pass no `sha256` only if the file was just verified."""
         self.path, self.prefix = path, prefix
         self.has_failed = False
         with translate_read_errors():
@@ -88,12 +89,12 @@ class SnapshotKeys:
         except DecodeError as error:
             raise DamagedDatabaseError from error
 
-    def _build(self, sha256: str) -> Generator[None, None, None]:
+    def _build(self, sha256: str | None) -> Generator[None, None, None]:
         digest = hashlib.sha256()
-        while chunk := self._file.read(_HASH_CHUNK_BYTES):
+        while sha256 and (chunk := self._file.read(_HASH_CHUNK_BYTES)):
             digest.update(chunk)
             yield
-        if digest.hexdigest() != sha256:
+        if sha256 not in {None, digest.hexdigest()}:
             raise DamagedDatabaseError
         self._index.execute("PRAGMA journal_mode = OFF")
         self._index.execute(

@@ -84,8 +84,10 @@ def compare(
     recovered, expected = work.recovered, work.progress.cluster_digest
     path, revision = work.folder.data(recovered.key), recovered.revision
     if expected and read_last_revision(path) <= revision:
-        pages = read_stored_pages(path, recovered.sha256)
-        if digest_keys(work.paced(pages)).sha256 != expected:
+        # The file was verified when it was written. After a difference it is verified
+        # again, so that a fault of the panel's disk is not blamed on the backup.
+        if digest_keys(work.paced(read_stored_pages(path, None))).sha256 != expected:
+            next(read_stored_pages(path, recovered.sha256), None)
             raise _differs_error(recovered)
         return ComparedWith.CLUSTER, say(
             "All keys and values equal the cluster's at revision {revision}.",

@@ -45,7 +45,7 @@ def read_leases_and_users(snapshot: Path) -> LeasesAndUsers:
         return LeasesAndUsers(read_lease_ttls(data), auth, read_auth_revision(data))
 
 
-def read_stored_pages(snapshot: Path, sha256: str) -> Iterator[Any]:
+def read_stored_pages(snapshot: Path, sha256: str | None) -> Iterator[Any]:
     """Yield all keys of a snapshot, in lists."""
     with closing(SnapshotKeys(snapshot, sha256, b"")) as keys:
         for _step in keys.index():
