@@ -72,7 +72,11 @@ def replace(driven, name, host, member):
     assert list_starts(driven, name, host, member) == others
     for folder in old_data:  # it would fill the disk
         shutil.rmtree(folder)
-    (step,) = (s for s in done["steps"] if s["kind"] == "restart_stalled_learner")
+    return read_restart(done)
+
+
+def read_restart(operation):
+    (step,) = (s for s in operation["steps"] if s["kind"] == "restart_stalled_learner")
     return step["message"]
 
 
