@@ -1,13 +1,15 @@
 """List the keys and folders directly under a prefix, without reading the folders.
 
 etcd visits every key of a range to count it, whatever the limit. After a folder, a
-large range is therefore narrowed to the names that begin like the last two, and widened
-again when it is exhausted.
+large range is therefore narrowed to about the next name, and widened again when it is
+exhausted.
 """
 
+import os
 import re
 import time
 from collections.abc import Iterator
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 from clusters.core.errors import BackendError
@@ -38,6 +40,37 @@ class Child(NamedTuple):
     def end(self) -> bytes:
         """Return the first key after this child, or NUL if there can be none."""
         return prefix_end(self.key) if self.kv is None else self.key + NUL
+
+
+class _Reach:
+    """Where a range ends: after its start's group of keys, and the next possible one.
+
+    The keys of a group share their first `_depth` bytes.
+    """
+
+    def __init__(self, prefix: bytes) -> None:
+        self._prefix, self._depth, self._exhausted = prefix, 0, 0
+        self._recent: list[bytes] = []
+
+    def adapt(self, response: Any, children: list[Child]) -> None:
+        """Widen after an exhausted range, and narrow after a large one."""
+        self._recent = (self._recent + [child.key for child in children[-3:]])[-3:]
+        self._exhausted = 0 if response.more else self._exhausted + 1
+        if self._exhausted:  # by 1, 1, 4, 16, … bytes
+            self._depth = max(self._depth - 4 ** max(self._exhausted - 2, 0), 0)
+        elif response.count > NARROW_ABOVE_KEYS:
+            # Two pairs, since a carry as from 099 to 100 says little about the next.
+            pairs = pairwise(self._recent)
+            shared = [len(os.path.commonprefix(x)) + 1 for x in pairs]  # noqa: RUF071 (keys)
+            self._depth = max(self._depth, *shared or [len(self._recent[0]) - 1])
+
+    def find_end(self, after: bytes) -> bytes:
+        """Return the end of the range that follows a child or an exhausted range."""
+        end = prefix_end(after[: self._depth])
+        if end != NUL:
+            end = prefix_end(end)
+        is_inside = end != NUL and end.startswith(self._prefix)
+        return end if is_inside else prefix_end(self._prefix)
 
 
 class Tree:
@@ -82,35 +115,26 @@ class Tree:
 
         The `lease` of a KeyValue is valid only `with_leases`.
         """
-        scope, previous = self._prefix, self._prefix
-        is_first, step = True, 1
+        reach, is_first = _Reach(self._prefix), True
+        end = prefix_end(self._prefix)
         while limit > 0:
             response = self._session.range(
-                start or NUL,
-                prefix_end(scope),
-                limit=limit,
-                keys_only=True,
-                revision=self._revision,
+                start or NUL, end, limit=limit, keys_only=True, revision=self._revision
             )
             if is_first:
                 self.total, is_first = response.count, False
             children = list(self._group(response.kvs))
             yield from self._add_leases(children) if with_leases else children
             limit -= len(children)
-            if response.more:
-                start, step = children[-1].end, 1
-                before = children[-2].key if len(children) > 1 else previous
-                scope = self._narrow(scope, before, children[-1], response.count)
-            elif scope != self._prefix:
-                start = prefix_end(scope)
-                scope = scope[: max(len(scope) - step, len(self._prefix))]
-                step *= 2
+            reach.adapt(response, children)
+            # A folder may extend beyond the range.
+            is_cut = any(c.kv is None and end.startswith(c.key) for c in children[-1:])
+            if response.more or is_cut:
+                start, end = children[-1].end, reach.find_end(children[-1].key)
             else:
-                return
-            previous = children[-1].key if children else previous
+                start, end = end, reach.find_end(end)
             if start == NUL or not start.startswith(self._prefix):
                 return
-            scope = _common_prefix(scope, start)
 
     def name_of(self, child: Child) -> str:
         """Return the part of the key after the last separator of the prefix."""
@@ -150,16 +174,6 @@ class Tree:
         )
         stored = {kv.key: kv for kv in response.kvs}
         return [c if c.kv is None else Child(c.key, stored[c.key]) for c in children]
-
-    def _narrow(self, scope: bytes, before: bytes, last: Child, count: int) -> bytes:
-        if count <= NARROW_ABOVE_KEYS or before == self._prefix:
-            return scope
-        return _common_prefix(before, last.key)
-
-
-def _common_prefix(first: bytes, second: bytes) -> bytes:
-    pairs = enumerate(zip(first, second, strict=False))
-    return first[: next((i for i, (a, b) in pairs if a != b), len(second))]
 
 
 def list_keys(
