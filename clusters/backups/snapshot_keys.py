@@ -1,16 +1,18 @@
 """Reading the keys of a snapshot file in key order, without etcd.
 
-The file holds every revision in revision order. One pass records where the last
-revision of each key is, in a temporary SQLite database that has no name on disk and
-holds no values. Memory use does not depend on the size of the snapshot.
+The file holds every revision in revision order. One pass lists where the revisions are,
+and one sort keeps the last of each key. Both use temporary SQLite files that have no
+name on disk and hold no values. Memory use does not depend on the size of the snapshot.
 """
 
 import hashlib
 import os
 import sqlite3
-from collections.abc import Generator, Iterator
+from bisect import bisect_left
+from collections.abc import Generator, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager
-from itertools import chain, islice
+from itertools import accumulate, chain, islice
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +26,23 @@ _HASH_CHUNK_BYTES = 1 << 20
 _REVISIONS_PER_STEP = 10_000
 _MAX_BATCH_KEYS = 1000
 _MAX_BATCH_BYTES = 4 << 20
+_ROWS_PER_INSERT = 333  # before 3.32, SQLite allows 999 parameters
+_SORT_STEP_SECONDS = 0.05
+_SCHEMA = """
+ATTACH '' AS unsorted;
+PRAGMA journal_mode = OFF;
+CREATE TABLE unsorted.revisions (key, start, size);
+CREATE TABLE keys (key BLOB PRIMARY KEY, start, size) WITHOUT ROWID;
+"""
+# With `max`, SQLite takes the other columns from the row that has the maximum.
+_SORT = """
+INSERT INTO keys SELECT key, start, size
+FROM (SELECT key, start, size, max(rowid) FROM revisions GROUP BY key) WHERE size > 0;
+DETACH unsorted;
+"""
+
+# A key, and the offset and size of its KeyValue. A deletion has the size 0.
+_Row = tuple[bytes, int, int]
 
 
 class SnapshotKeys:
@@ -53,23 +72,19 @@ class SnapshotKeys:
 
     def read(self, start: bytes, end: bytes | None) -> list[Any]:
         """Return the first few `mvccpb.KeyValue`s from `start` up to `end`."""
-        query = "SELECT start, size FROM keys WHERE key >= ? AND size > 0"
+        query = "SELECT start, size FROM keys WHERE key >= ?"
         if end is not None:
             query += " AND key < ?"
+        query += f" ORDER BY key LIMIT {_MAX_BATCH_KEYS}"
         bounds = (start,) if end is None else (start, end)
-        spans, total = [], 0
         with translate_read_errors():
-            rows = self._index.execute(f"{query} ORDER BY key", bounds)
-            for offset, size in islice(rows, _MAX_BATCH_KEYS):
-                spans.append((offset, size))
-                if (total := total + size) >= _MAX_BATCH_BYTES:
-                    break
-            rows.close()
-            return self._parse(spans)
+            spans = self._index.execute(query, bounds).fetchall()
+            totals = list(accumulate(size for _, size in spans))
+            return self._parse(spans[: bisect_left(totals, _MAX_BATCH_BYTES) + 1])
 
     def count(self, start: bytes = b"") -> int:
         """Return the number of keys from `start` on."""
-        query = "SELECT count(*) FROM keys WHERE key >= ? AND size > 0"
+        query = "SELECT count(*) FROM keys WHERE key >= ?"
         with translate_read_errors():
             return int(self._index.execute(query, (start,)).fetchone()[0])
 
@@ -96,32 +111,50 @@ class SnapshotKeys:
             yield
         if sha256 not in {None, digest.hexdigest()}:
             raise DamagedDatabaseError
-        self._index.execute("PRAGMA journal_mode = OFF")
-        self._index.execute(
-            "CREATE TABLE keys (key BLOB PRIMARY KEY, start, size) WITHOUT ROWID"
-        )
+        self._index.executescript(_SCHEMA)
         with map_file(self._file) as data:
             meta = newest_meta(data)
             if meta is None or len(data) < meta.size:
                 raise DamagedDatabaseError
             yield from self._insert_revisions(Database(data, meta))
-        self._index.commit()
+        yield from self._sort()
 
     def _insert_revisions(self, database: Database) -> Iterator[None]:
-        """Let each revision replace the previous one; a deletion has the size 0."""
+        """Collect rows by key first, so that a busy key takes few of them."""
         bucket = database.buckets().get(b"key")
         if bucket is None:
             raise DamagedDatabaseError
-        revisions = iter_revisions(database, bucket)
+        revisions, prefix = iter_revisions(database, bucket), self.prefix
         for first in revisions:
             step = chain([first], islice(revisions, _REVISIONS_PER_STEP))
-            rows = (
-                (key, start, end - start if is_put else 0)
-                for _, key, is_put, start, end in step
-                if key and key.startswith(self.prefix)
-            )
-            self._index.executemany("REPLACE INTO keys VALUES (?, ?, ?)", rows)
+            rows: dict[bytes, _Row] = {}
+            total = 0
+            for _, key, is_put, start, end in step:
+                if key and key.startswith(prefix):
+                    rows[key] = key, start, end - start if is_put else 0
+                    if (total := total + len(key)) >= _MAX_BATCH_BYTES:
+                        break
+            self._append(rows.values())
             yield
+
+    def _append(self, rows: Iterable[_Row]) -> None:
+        values = chain.from_iterable(rows)
+        while some := list(islice(values, 3 * _ROWS_PER_INSERT)):
+            marks = ", ".join(["(?, ?, ?)"] * (len(some) // 3))
+            self._index.execute(f"INSERT INTO revisions VALUES {marks}", some)  # noqa: S608 (constants)
+
+    def _sort(self) -> Iterator[None]:
+        """Sort in a thread, since a statement cannot yield. `close` interrupts it."""
+        with ThreadPoolExecutor(1) as pool:
+            sorting = pool.submit(self._index.executescript, _SORT)
+            try:
+                while wait([sorting], _SORT_STEP_SECONDS).not_done:
+                    yield
+            finally:
+                while not sorting.done():  # an interrupt before the statement is lost
+                    self._index.interrupt()
+                    wait([sorting], _SORT_STEP_SECONDS)
+            sorting.result()
 
 
 @contextmanager
