@@ -4,11 +4,14 @@ Managed clusters and unknown names pass, so these checks can precede all others.
 read the database on every call, because maintenance can be withdrawn at any time.
 """
 
+from django.db.models import QuerySet
+
 from clusters.core.external.refusals import find_refusal
 from clusters.core.keyspace.errors import writes_not_allowed_error
 from clusters.core.names import is_dns_label
 from clusters.core.operations.kinds import OPERATIONS, ExternalUse
 from clusters.core.text import NOTHING, Text
+from clusters.models.compiled import compiled_once
 from clusters.models.external import ExternalCluster
 
 
@@ -25,10 +28,15 @@ def require_permitted(name: str, kind: str) -> None:
 def _require(name: str, use: ExternalUse, advice: Text = NOTHING) -> None:
     if use == ExternalUse.ALWAYS or not is_dns_label(name):
         return
-    rows = ExternalCluster.objects.filter(cluster__name=name)
-    if use == ExternalUse.KEY_WRITES and rows.filter(allows_key_writes=False).exists():
-        raise writes_not_allowed_error(name)
-    for is_allowed in rows.values_list("allows_maintenance", flat=True):
+    for allows_key_writes, is_allowed in _read_permissions(name):
+        if use == ExternalUse.KEY_WRITES and not allows_key_writes:
+            raise writes_not_allowed_error(name)
         if refusal := find_refusal(name, use, allows_maintenance=is_allowed):
             refusal.advice = advice or refusal.advice
             raise refusal
+
+
+@compiled_once  # a restore of keys asks before each transaction
+def _read_permissions(name: str) -> QuerySet[ExternalCluster, tuple[bool, bool]]:
+    rows = ExternalCluster.objects.filter(cluster__name=name)
+    return rows.values_list("allows_key_writes", "allows_maintenance")
