@@ -2,8 +2,16 @@
 
 import time
 from collections import Counter
+from contextlib import closing
+from functools import partial
 
-from clusters.backups.key_pairs import KeyPair, KeyScope, KeySource, iter_windows
+from clusters.backups.key_pairs import (
+    KeyPair,
+    KeyScope,
+    KeySource,
+    Window,
+    iter_windows,
+)
 from clusters.core.backups.key_comparison import (
     RESTORABLE,
     ComparedKey,
@@ -39,23 +47,29 @@ class PartialComparison:
         for _step in self._snapshot.index():
             if time.monotonic() > deadline:
                 return self._result(start)
-        windows = iter_windows(
-            self._snapshot, self._live, self._scope, start, self._wants_added
-        )
-        for window in windows:
-            for pair in window.pairs:
-                self._add(pair)
-            if self._query.after and not self._has_room():
-                break
-            if time.monotonic() > deadline:
-                return self._result(window.end)
+        added = partial(self._lists, KeyState.ADDED)
+        windows = iter_windows(self._snapshot, self._live, self._scope, start, added)
+        with closing(windows):
+            for window in windows:
+                self._add_window(window)
+                if self._query.after and not self._has_room():
+                    break
+                if time.monotonic() > deadline:
+                    return self._result(window.end)
         return self._result(None)
 
     def _has_room(self) -> bool:
         return len(self._keys) < self._query.limit
 
-    def _wants_added(self) -> bool:
-        return KeyState.ADDED in self._query.states and self._has_room()
+    def _lists(self, state: KeyState) -> bool:
+        return state in self._query.states and self._has_room()
+
+    def _add_window(self, window: Window) -> None:
+        if window.is_identical and not self._lists(KeyState.UNCHANGED):
+            self._counts[KeyState.UNCHANGED] += len(window.stored)
+        else:
+            for pair in window.pairs:
+                self._add(pair)
 
     def _add(self, pair: KeyPair) -> None:
         if pair.stored is None and pair.live is None:
@@ -69,7 +83,7 @@ class PartialComparison:
             size = estimate_size(pair.key, pair.stored.value)
             self._sizes[state] += size
             self._sizes[f"{state}_lease_expired"] += size * is_expired
-        if is_listed := state in self._query.states and self._has_room():
+        if is_listed := self._lists(state):
             self._keys.append(_describe(pair, self._live))
         if state in RESTORABLE and (is_listed or not self._query.after):
             self._kubernetes.add_key(

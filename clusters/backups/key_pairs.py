@@ -1,8 +1,11 @@
 """Walk through a snapshot's keys and a running cluster's keys side by side."""
 
 import os
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import cached_property
+from itertools import chain, pairwise
 from typing import Any, NamedTuple, Protocol
 
 from clusters.core.backups.key_comparison import KeyState
@@ -37,11 +40,31 @@ class KeyPair(NamedTuple):
         return KeyState.UNCHANGED if is_same else KeyState.CHANGED
 
 
-class Window(NamedTuple):
-    """The pairs of a range of keys, in order. The next range starts at `end`."""
+@dataclass(frozen=True)
+class Window:
+    """The keys of both sides in one range, in order. The next range starts at `end`.
 
-    pairs: list[KeyPair]
+    A `chosen` key that exists nowhere has a pair of two Nones.
+    """
+
+    stored: list[Any]
+    live: list[Any]
     end: bytes
+    chosen: bytes | None = None
+
+    @property
+    def is_identical(self) -> bool:
+        """Return whether even the revisions are equal, which needs no `pairs`."""
+        return self.stored == self.live
+
+    @cached_property
+    def pairs(self) -> list[KeyPair]:
+        if self.chosen is not None and not (self.stored or self.live):
+            return [KeyPair(self.chosen, None, None)]
+        if not self.live:
+            return [KeyPair(each.key, each, None) for each in self.stored]
+        old, new = ({x.key: x for x in side} for side in (self.stored, self.live))
+        return [KeyPair(key, old.get(key), new.get(key)) for key in sorted(old | new)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,10 +91,10 @@ def iter_windows(
     scope: KeyScope,
     start: bytes,
     wants_added: Callable[[], bool] = lambda: False,
-) -> Iterator[Window]:
-    """Yield the pairs from `start` on; added keys are complete only while wanted.
+) -> Generator[Window, None, None]:
+    """Yield the keys from `start` on; added keys are complete only while wanted.
 
-    A chosen key that exists nowhere has a pair of two Nones.
+    It reads ahead, so close it before the session.
     """
     if not scope.keys:
         start = max(start, scope.prefix, NUL)
@@ -81,7 +104,7 @@ def iter_windows(
         if key >= start:
             end = key + NUL
             stored, (found, _) = snapshot.read(key, end), live.read(key, end)
-            yield Window(_pair(stored, found) or [KeyPair(key, None, None)], end)
+            yield Window(stored, found, end, key)
 
 
 def _iter_range(
@@ -93,29 +116,40 @@ def _iter_range(
     """Limit each Range to the span of a batch of the snapshot's keys.
 
     etcd counts all keys of a range for each page, so pages that ran to the end of the
-    prefix would take quadratic time.
+    prefix would take quadratic time. The next batch's Range runs during a window.
     """
     start, end = bounds
-    pending: list[Any] = []
-    while end == NUL or start < end:
-        pending = pending or snapshot.read(start, None if end == NUL else end)
-        if not wants_added():
-            if not pending:
-                return
-            start = pending[0].key
-        stop = pending[-1].key + NUL if pending else end
-        found, has_more = live.read(start, stop)
-        start = found[-1].key + NUL if has_more else stop
-        stored = [each for each in pending if each.key < start]
-        is_last = not pending and not has_more
-        pending = pending[len(stored) :]
-        if is_last:
-            if found:
-                yield Window(_pair([], found), found[-1].key + NUL)
-            return
-        yield Window(_pair(stored, found), start)
+
+    def request(stored: list[Any], start: bytes) -> Any:
+        first = start if wants_added() else stored[0].key
+        return pool.submit(live.read, first, stored[-1].key + NUL)
+
+    with ThreadPoolExecutor(2) as pool:
+        batches = _iter_batches(snapshot, start, end)
+        requested = ((stored, request(stored, at)) for stored, at in batches)
+        for current, _next in pairwise(chain(requested, [([], None)])):
+            pending, reading = current
+            found, has_more = reading.result()
+            while has_more:
+                start = found[-1].key + NUL
+                stored = [each for each in pending if each.key < start]
+                pending = pending[len(stored) :]
+                yield Window(stored, found, start)
+                found, has_more = request(pending, start).result()
+            start = pending[-1].key + NUL
+            yield Window(pending, found, start)
+    has_more = end == NUL or start < end
+    while has_more and wants_added():
+        found, has_more = live.read(start, end)
+        if found:
+            start = found[-1].key + NUL
+            yield Window([], found, start)
 
 
-def _pair(stored: Sequence[Any], live: Sequence[Any]) -> list[KeyPair]:
-    old, new = ({each.key: each for each in side} for side in (stored, live))
-    return [KeyPair(key, old.get(key), new.get(key)) for key in sorted(old | new)]
+def _iter_batches(
+    snapshot: KeySource, start: bytes, end: bytes
+) -> Iterator[tuple[list[Any], bytes]]:
+    """Yield each batch with the key from which it was read."""
+    while stored := snapshot.read(start, None if end == NUL else end):
+        yield stored, start
+        start = stored[-1].key + NUL

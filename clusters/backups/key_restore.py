@@ -1,11 +1,16 @@
 """Write a snapshot's keys to a running cluster, each by compare-and-swap."""
 
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import Executor, Future, ThreadPoolExecutor
+from contextlib import suppress
 from typing import TypeVar
 
 from clusters.backups.key_pairs import KeyPair
 from clusters.core.backups.key_restore import KeyOutcome, KeySelection
 from clusters.core.backups.kubernetes_keys import must_keep_lease
+from clusters.core.errors import PanelError
+from clusters.core.keyspace.errors import quota_error
 from clusters.etcd.revision_keys import (
     ConditionalDelete,
     ConditionalPut,
@@ -17,8 +22,12 @@ from clusters.etcd.revision_keys import (
 # limits refuses is halved.
 MAX_BATCH_KEYS = 128
 MAX_BATCH_BYTES = 512 * 1024
+# A client's write waits for the transactions that etcd received before it.
+MAX_IN_FLIGHT = 3
+_QUOTA_EXCEEDED = quota_error().code
 
 Outcomes = Iterator[tuple[bytes, KeyOutcome]]
+_Batch = Sequence[ConditionalPut]
 ChangeT = TypeVar("ChangeT", ConditionalPut, ConditionalDelete)
 
 
@@ -35,6 +44,8 @@ class KeyWriter:
     ) -> None:
         self._live, self._selection, self._guard = live, selection, guard
         self.get_old_key: Callable[[bytes], bytes] | None = None
+        # More than one only while the cluster accepts them.
+        self._max_in_flight = 1
 
     def restore(self, pairs: Iterable[KeyPair]) -> Outcomes:
         """Yield the outcome of each selected key."""
@@ -49,8 +60,9 @@ class KeyWriter:
             else:
                 yield pair.key, KeyOutcome.LEASE_EXPIRED
         comparisons = 2 if self.get_old_key else 1
-        for batch in _split_into_batches(puts, MAX_BATCH_KEYS // comparisons):
-            yield from self._write(batch)
+        batches = _split_into_batches(puts, MAX_BATCH_KEYS // comparisons)
+        with ThreadPoolExecutor(MAX_IN_FLIGHT) as pool:
+            yield from self._write(pool, batches)
 
     def _can_drop_lease(self, key: bytes) -> bool:
         return self._selection.without_lease and not must_keep_lease(key)
@@ -66,16 +78,50 @@ class KeyWriter:
         old_key = self.get_old_key(pair.key) if self.get_old_key else b""
         return ConditionalPut(pair.key, pair.stored.value, lease, mod_revision, old_key)
 
-    def _write(self, batch: Sequence[ConditionalPut]) -> Outcomes:
-        self._guard()
-        result = self._live.put_all(batch)
+    def _write(self, pool: Executor, batches: Iterable[_Batch]) -> Outcomes:
+        """Yield the outcomes in order. An error follows those of all written keys."""
+        sent: deque[tuple[_Batch, Future[PutResult]]] = deque()
+        try:
+            for batch in batches:
+                self._guard()
+                sent.append((batch, pool.submit(self._live.put_all, batch)))
+                while len(sent) >= self._max_in_flight:
+                    yield from self._finish(pool, *sent.popleft())
+            while sent:
+                yield from self._finish(pool, *sent.popleft())
+        except Exception:
+            for batch, answer in sent:
+                with suppress(PanelError):
+                    yield from self._await_written(batch, answer)
+            raise
+
+    def _await_written(self, batch: _Batch, answer: Future[PutResult]) -> Outcomes:
+        """Yield the keys that a transaction wrote, then raise its error, if any."""
+        try:
+            if answer.result() == PutResult.WRITTEN:
+                yield from ((put.key, KeyOutcome.RESTORED) for put in batch)
+        except PanelError as error:
+            # If the quota is reached between its two checks, etcd writes and refuses.
+            for put in batch if error.code == _QUOTA_EXCEEDED else ():
+                if self._live.read_current_value(put.key) == put.value:
+                    yield put.key, KeyOutcome.RESTORED
+            raise
+
+    def _finish(
+        self, pool: Executor, batch: _Batch, answer: Future[PutResult]
+    ) -> Outcomes:
+        yield from self._await_written(batch, answer)
+        result, half = answer.result(), len(batch) // 2
+        self._max_in_flight = MAX_IN_FLIGHT if result == PutResult.WRITTEN else 1
         if result == PutResult.WRITTEN:
+            return
+        # The other writer may be an earlier attempt at this restore.
+        if result == PutResult.CONFLICT and self._live.has_values(batch):
             yield from ((put.key, KeyOutcome.RESTORED) for put in batch)
-        elif len(batch) > 1:
-            yield from self._write(batch[: len(batch) // 2])
-            yield from self._write(batch[len(batch) // 2 :])
+        elif half:
+            yield from self._write(pool, (batch[:half], batch[half:]))
         elif result == PutResult.NO_LEASE and self._can_drop_lease(batch[0].key):
-            yield from self._write([batch[0]._replace(lease=0)])
+            yield from self._write(pool, [[batch[0]._replace(lease=0)]])
         else:
             yield batch[0].key, self._explain(batch[0], result)
 
@@ -84,9 +130,6 @@ class KeyWriter:
             return KeyOutcome.LEASE_EXPIRED
         if result == PutResult.TOO_LARGE:
             return KeyOutcome.TOO_LARGE
-        # The other writer may be an earlier attempt at this restore.
-        if self._live.read_current_value(put.key) == put.value:
-            return KeyOutcome.RESTORED
         is_gone = put.old_key and self._live.read_current_value(put.old_key) is None
         return KeyOutcome.SOURCE_MISSING if is_gone else KeyOutcome.WRITTEN_SINCE
 

@@ -120,22 +120,25 @@ class SnapshotKeys:
         yield from self._sort()
 
     def _insert_revisions(self, database: Database) -> Iterator[None]:
-        """Collect rows by key first, so that a busy key takes few of them."""
         bucket = database.buckets().get(b"key")
         if bucket is None:
             raise DamagedDatabaseError
-        revisions, prefix = iter_revisions(database, bucket), self.prefix
+        revisions = iter_revisions(database, bucket)
         for first in revisions:
             step = chain([first], islice(revisions, _REVISIONS_PER_STEP))
-            rows: dict[bytes, _Row] = {}
-            total = 0
-            for _, key, is_put, start, end in step:
-                if key and key.startswith(prefix):
-                    rows[key] = key, start, end - start if is_put else 0
-                    if (total := total + len(key)) >= _MAX_BATCH_BYTES:
-                        break
-            self._append(rows.values())
+            self._append(self._collect(step))
             yield
+
+    def _collect(self, revisions: Iterable[Any]) -> Iterable[_Row]:
+        """Return one row for each key, however busy. Long keys end the step early."""
+        rows: dict[bytes, _Row] = {}
+        prefix, total = self.prefix, 0
+        for _, key, is_put, start, end in revisions:
+            if key and key.startswith(prefix):
+                rows[key] = key, start, end - start if is_put else 0
+                if (total := total + len(key)) >= _MAX_BATCH_BYTES:
+                    break
+        return rows.values()
 
     def _append(self, rows: Iterable[_Row]) -> None:
         values = chain.from_iterable(rows)

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from clusters.etcd.keyspace.session import KeySession
 
 _MAX_KNOWN_LEASES = 10_000
+_MOD, _EQUAL = 2, 0  # of etcd's Compare
 
 
 class ConditionalPut(NamedTuple):
@@ -55,7 +56,7 @@ class RevisionKeys:
 
     `key` is any key that the session may read. A `cluster_id` must be the cluster's.
     Without `allows_leases`, every lease counts as expired. `written_revision` is that
-    of the last transaction.
+    of the last transaction. Several threads may make calls at once.
     """
 
     def __init__(
@@ -86,6 +87,19 @@ class RevisionKeys:
 
     def read_current_value(self, key: bytes) -> bytes | None:
         return next((each.value for each in self._session.range(key).kvs), None)
+
+    def has_values(self, puts: Sequence[ConditionalPut]) -> bool:
+        """Return whether all keys have the values of their puts now."""
+        from clusters.etcd.compat import etcdrpc
+
+        # Without a Range, etcd would treat the transaction as serializable.
+        read = {"request_range": {"key": puts[0].key, "count_only": True}}
+        request = etcdrpc.TxnRequest(success=[read])
+        for put in puts:
+            request.compare.add(
+                key=put.key, target="VALUE", result="EQUAL", value=put.value
+            )
+        return bool(self._session.txn(request).succeeded)
 
     def put_all(self, puts: Sequence[ConditionalPut]) -> PutResult:
         """Write all keys or none. After Unavailable, either may have happened."""
@@ -153,9 +167,9 @@ def _outdated_error(text: Text) -> ConflictError:
 
 
 def _require_revision(request: Any, key: bytes, mod_revision: int) -> None:
-    request.compare.add(
-        key=key, target="MOD", result="EQUAL", mod_revision=mod_revision
-    )
+    compare = request.compare.add()  # keywords take twice as long
+    compare.key, compare.mod_revision = key, mod_revision
+    compare.target, compare.result = _MOD, _EQUAL
 
 
 def _build_transaction(puts: Sequence[ConditionalPut]) -> Any:

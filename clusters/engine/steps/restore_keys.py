@@ -3,7 +3,7 @@
 import json
 import time
 from collections.abc import Mapping
-from contextlib import closing
+from contextlib import ExitStack, closing
 from typing import Any, ClassVar
 
 from clusters.backups.key_pairs import KeyScope, KeySource, Window, iter_windows
@@ -81,7 +81,7 @@ class KeyRestore:
     def _write(self, keys: KeySource, scope: KeyScope, selection: KeySelection) -> bool:
         job, request = self._job, self._request
         connect = prepare_session(Cluster.objects.get(name=job.spec.name))
-        with connect(scope.first) as session:
+        with connect(scope.first) as session, ExitStack() as stack:
             live = RevisionKeys(
                 session, scope.first, request["revision"], request["cluster_id"]
             )
@@ -90,9 +90,10 @@ class KeyRestore:
             # Chosen keys are few, so only a prefix gets a progress bar.
             total = 0 if scope.keys else keys.count()
             current = total and total - keys.count(start)
-            for window in iter_windows(keys, live, scope, start):
+            windows = iter_windows(keys, live, scope, start)
+            for window in stack.enter_context(closing(windows)):
                 self._record(self._restore(live, writer, window), window.end)
-                current += sum(pair.stored is not None for pair in window.pairs)
+                current += len(window.stored)
                 job.progress(
                     self.progress.as_json() | {"current": current, "total": total}
                 )

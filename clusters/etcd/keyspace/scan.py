@@ -40,16 +40,17 @@ class Pager:
 
     def read(self, start: bytes, end: bytes) -> Any:
         """Return etcd's response with the first keys of the range."""
+        limit = self._limit  # another thread may change it meanwhile
         try:
-            page = self._session.range(start, end, limit=self._limit, **self._options)
+            page = self._session.range(start, end, limit=limit, **self._options)
         except PanelError as error:
-            if error.code != errors.RESPONSE_TOO_LARGE or self._limit == 1:
+            if error.code != errors.RESPONSE_TOO_LARGE or limit == 1:
                 raise
-            self._limit = max(self._limit // _FIRST_PAGE_KEYS, 1)
+            self._limit = max(limit // _FIRST_PAGE_KEYS, 1)
             return self.read(start, end)
         if page.kvs:
             fitting = _PAGE_BYTES * len(page.kvs) // page.ByteSize()
-            grown = min(self._limit * _PAGE_GROWTH, _MAX_PAGE_KEYS)
+            grown = min(limit * _PAGE_GROWTH, _MAX_PAGE_KEYS)
             self._limit = max(min(fitting, grown), 1)
         return page
 

@@ -3,6 +3,7 @@
 import gc
 import os
 import random
+import threading
 from dataclasses import asdict, replace
 
 import pytest
@@ -21,6 +22,7 @@ from clusters.core.backups.destinations import (
 from clusters.core.backups.key_comparison import KeyState
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.errors import ConflictError, SpecError, Unavailable
+from clusters.core.keyspace.errors import quota_error
 from clusters.core.text import say
 from clusters.engine import shutdown, wiring
 from clusters.engine.backups import key_comparison
@@ -178,6 +180,67 @@ def test_interrupted_restore_writes_each_key_once(keys, monkeypatch, fault):
     assert keys.finish(operation).explanation == "Restored 300 keys."
     assert keys.values() == numbered(300)
     assert {kv.version for kv in keys.stored().values()} == {1}
+
+
+def lose_second_while_third_is_written(monkeypatch, keys):
+    """Fail the transaction from key 128 on, once a later one has been written."""
+    put_all, is_written = RevisionKeys.put_all, threading.Event()
+
+    def put_or_fail(self, puts):
+        if puts[0].key == keys.key("0128"):
+            assert is_written.wait(60)
+            raise Unavailable(say("No quorum."), code="no_quorum")
+        result = put_all(self, puts)
+        if puts[0].key == keys.key("0256"):
+            is_written.set()
+        return result
+
+    monkeypatch.setattr(RevisionKeys, "put_all", put_or_fail)
+    monkeypatch.setattr(restore_step, "MAX_OUTAGE_SECONDS", 0)
+
+
+@pytest.mark.guarantee
+def test_transactions_in_flight_are_counted_and_a_gap_is_filled(keys, monkeypatch):
+    keys.put(numbered(600))
+    keys.take_snapshot()
+    keys.delete_all()
+    compared = keys.compare()
+    with monkeypatch.context() as patch:
+        lose_second_while_third_is_written(patch, keys)
+        failed = keys.restore(compared)
+    written = keys.values()
+    assert ("0128" in written, "0256" in written) == (False, True)
+    assert failed.explanation.endswith(f"Restored {len(written)} keys.")
+
+    # The same request without progress, as after a worker that was killed then.
+    keys.put({"0130": b"later", "0260": b"later"})
+    assert keys.restore(compared).explanation == (
+        "Restored 598 keys. Skipped 2 keys (written after the comparison): "
+        f"{keys.prefix}0130, {keys.prefix}0260."
+    )
+    stored = keys.stored()
+    assert keys.values() == numbered(600) | {"0130": b"later", "0260": b"later"}
+    assert [name for name, kv in stored.items() if kv.version > 1] == ["0260"]
+
+
+def test_keys_that_etcd_writes_as_it_reports_a_full_quota_are_counted(
+    keys, monkeypatch
+):
+    keys.put(numbered(600))
+    keys.take_snapshot()
+    keys.delete_all()
+    put_all = RevisionKeys.put_all
+
+    def fill_quota(self, puts):
+        result = put_all(self, puts) if puts[0].key <= keys.key("0256") else None
+        if puts[0].key > keys.key("0000"):
+            raise quota_error()
+        return result
+
+    monkeypatch.setattr(RevisionKeys, "put_all", fill_quota)
+    done = keys.restore()
+    assert (done.error_code, len(keys.values())) == ("quota_exceeded", 384)
+    assert done.explanation.endswith("Restored 384 keys.")
 
 
 def test_progress_counts_the_keys_of_the_snapshot(keys, monkeypatch):
