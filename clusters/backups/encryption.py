@@ -7,29 +7,24 @@ snapshot.db`.
 """
 
 import math
-import os
 import re
-from collections.abc import Generator, Iterable
+import threading
+from collections.abc import Callable, Generator, Iterable, Iterator
 from enum import Enum, auto
-from io import RawIOBase
-from itertools import chain
+from io import BufferedReader, BufferedWriter, RawIOBase
+from queue import SimpleQueue
+from typing import BinaryIO
 
 import pyrage
-from cryptography.exceptions import InvalidTag
 from pyrage import x25519
 
-from clusters.backups.age_payload import (
-    BLOCK_BYTES,
-    NONCE_BYTES,
-    TAG_BYTES,
-    PayloadCipher,
-)
 from clusters.core.byte_order import MARK, without_mark
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 
-# The length of a header is random.
-MAX_HEADER_BYTES = 4096
+_CHUNK_BYTES = 1 << 20
+# An age file has a header of random length, a nonce, and a tag for each block.
+MAX_HEADER_BYTES, _NONCE_BYTES, _TAG_BYTES, _BLOCK_BYTES = 4096, 16, 16, 1 << 16
 _HEADER = re.compile(rb"age-encryption\.org/v1\n.*?\n--- \S{43}\n", re.DOTALL)
 
 
@@ -47,7 +42,7 @@ def match_key(start: bytes, identity: str) -> KeyMatch:
         return KeyMatch.UNREADABLE
     try:  # with no block, it fails after it has checked the header
         key = x25519.Identity.from_str(identity)
-        pyrage.decrypt(header[0] + bytes(NONCE_BYTES), [key])
+        pyrage.decrypt(header[0] + bytes(_NONCE_BYTES), [key])
     except pyrage.DecryptError as error:
         if "No matching keys" in str(error):
             return KeyMatch.OTHER
@@ -58,8 +53,8 @@ def match_key(start: bytes, identity: str) -> KeyMatch:
 
 def get_encrypted_size(start: bytes, plain_size: int) -> int:
     """Return the size that a complete file with these first bytes has."""
-    header, blocks = _HEADER.match(start), max(math.ceil(plain_size / BLOCK_BYTES), 1)
-    overhead = NONCE_BYTES + blocks * TAG_BYTES
+    header, blocks = _HEADER.match(start), max(math.ceil(plain_size / _BLOCK_BYTES), 1)
+    overhead = _NONCE_BYTES + blocks * _TAG_BYTES
     return (header.end() if header else 0) + overhead + plain_size
 
 
@@ -109,33 +104,74 @@ def unlock_identity(locked: bytes, passphrase: str) -> str:
 def encrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
     """Encrypt a stream for the identity, holding one chunk in memory at a time."""
     recipient = x25519.Identity.from_str(identity).to_public()
-    # The header of an empty file, which has a new file key.
-    header = pyrage.encrypt(b"", [recipient])[: -NONCE_BYTES - TAG_BYTES]
-    nonce = os.urandom(NONCE_BYTES)
-    yield header + nonce
-    yield from PayloadCipher(header, nonce, identity).encrypt(chunks)
+    return _transform(
+        chunks, lambda source, sink: pyrage.encrypt_io(source, sink, [recipient])
+    )
 
 
 def decrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
     """Decrypt a stream; raise BackendError if it is damaged or has another key."""
-    rest, start = iter(chunks), b""
-    while len(start) < BLOCK_BYTES and (chunk := next(rest, None)) is not None:
-        start += chunk
-    if not (header := _HEADER.match(start)):
-        raise _undecryptable_error()
-    end = header.end() + NONCE_BYTES
+    key = x25519.Identity.from_str(identity)
+
+    def decrypt(source: BinaryIO, sink: BinaryIO) -> None:
+        try:
+            pyrage.decrypt_io(source, sink, [key])
+        except (pyrage.DecryptError, OSError) as error:
+            text = say(
+                "A copy cannot be decrypted: it is damaged or was encrypted with "
+                "another key."
+            )
+            raise BackendError(text, code="copy_damaged") from error
+
+    return _transform(chunks, decrypt)
+
+
+def _transform(
+    chunks: Iterable[bytes], copy: Callable[[BinaryIO, BinaryIO], None]
+) -> Generator[bytes]:
+    """Run the file-to-file `copy` in a thread, and yield its output.
+
+    The caller's thread reads `chunks`, one ahead, so they may come from the database.
+    """
+    inputs: SimpleQueue[bytes | None] = SimpleQueue()
+    events: SimpleQueue[bytes | _Event] = SimpleQueue()
+    errors: list[BaseException] = []
+
+    def receive() -> Iterator[bytes]:
+        while (chunk := inputs.get()) is not None:
+            events.put(_Event.NEEDS_INPUT)
+            yield chunk
+
+    def run() -> None:
+        try:
+            with BufferedWriter(_ChunkWriter(events.put), _CHUNK_BYTES) as sink:
+                copy(BufferedReader(ChunkReader(receive()), _CHUNK_BYTES), sink)
+        except BaseException as error:  # noqa: BLE001 (the caller raises it)
+            errors.append(error)
+        events.put(_Event.ENDED)
+
+    remaining = iter(chunks)
+    events.put(_Event.NEEDS_INPUT)
+    worker = threading.Thread(target=run, name="age", daemon=True)
+    worker.start()
     try:
-        cipher = PayloadCipher(header[0], start[header.end() : end], identity)
-        yield from cipher.decrypt(chain([start[end:]], rest))
-    except InvalidTag as error:
-        raise _undecryptable_error() from error
+        while (event := events.get()) is not _Event.ENDED:
+            if event is _Event.NEEDS_INPUT:
+                inputs.put(next(remaining, None))
+            else:
+                yield event
+    finally:
+        inputs.put(None)
+        worker.join()
+    if errors:
+        raise errors[0]
 
 
-def _undecryptable_error() -> BackendError:
-    text = say(
-        "A copy cannot be decrypted: it is damaged or was encrypted with another key."
-    )
-    return BackendError(text, code="copy_damaged")
+class _Event(Enum):
+    """What the thread of `_transform` reports between its chunks of output."""
+
+    NEEDS_INPUT = auto()
+    ENDED = auto()
 
 
 class ChunkReader(RawIOBase):
@@ -158,3 +194,17 @@ class ChunkReader(RawIOBase):
         buffer[:size] = self._pending[:size]
         self._pending = self._pending[size:]
         return size
+
+
+class _ChunkWriter(RawIOBase):
+    """A file that passes what is written to a function."""
+
+    def __init__(self, receive: Callable[[bytes], None]) -> None:
+        self._receive = receive
+
+    def writable(self) -> bool:
+        return True
+
+    def write(self, data: memoryview) -> int:  # type: ignore[override]  # a buffer
+        self._receive(bytes(data))
+        return len(data)

@@ -1,11 +1,12 @@
-"""The panel's age streams, compared with those of the age library."""
+"""Streams of chunks through the age library."""
 
 import os
+import threading
+from itertools import repeat
 
 import pyrage
 import pytest
 
-from clusters.backups.age_payload import BLOCK_BYTES, TAG_BYTES
 from clusters.backups.encryption import (
     decrypt_stream,
     encrypt_stream,
@@ -14,7 +15,8 @@ from clusters.backups.encryption import (
 from clusters.core.errors import BackendError
 
 KEY, OTHER = (pyrage.x25519.Identity.generate() for _ in range(2))
-STORED_BLOCK = BLOCK_BYTES + TAG_BYTES
+BLOCK_BYTES = 1 << 16
+STORED_BLOCK = BLOCK_BYTES + 16
 
 
 def split(content, size):
@@ -31,7 +33,7 @@ def read_until_error(stored):
 
 @pytest.mark.parametrize("chunk", [97, BLOCK_BYTES, STORED_BLOCK, 1 << 20])
 @pytest.mark.parametrize("blocks", [0, 1, 2, 16, 17])
-def test_the_library_and_the_panel_read_each_others_files(blocks, chunk):
+def test_chunks_of_any_size_give_the_same_file(blocks, chunk):
     for extra in (-1, 0, 1):
         content = os.urandom(max(blocks * BLOCK_BYTES + extra, 0))
         ours = b"".join(encrypt_stream(split(content, chunk), str(KEY)))
@@ -41,10 +43,20 @@ def test_the_library_and_the_panel_read_each_others_files(blocks, chunk):
         assert b"".join(decrypt_stream(split(theirs, chunk), str(KEY))) == content
 
 
-def test_each_file_has_its_own_key_and_nonce():
-    first, second = (next(encrypt_stream([], str(KEY))) for _ in range(2))
-    assert first[-16:] != second[-16:]
-    assert first.splitlines()[1:3] != second.splitlines()[1:3]
+def test_a_stream_is_read_in_the_callers_thread_and_only_a_little_ahead():
+    readers, threads = [], threading.active_count()
+
+    def endless():
+        for chunk in repeat(bytes(1 << 20)):
+            readers.append(threading.current_thread())
+            yield chunk
+
+    stream = encrypt_stream(endless(), str(KEY))
+    assert next(stream)
+    stream.close()
+    assert set(readers) == {threading.current_thread()}
+    assert len(readers) <= 4
+    assert threading.active_count() <= threads
 
 
 def test_every_changed_or_missing_byte_of_a_file_is_noticed():
