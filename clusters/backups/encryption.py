@@ -13,7 +13,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator
 from enum import Enum, auto
 from io import BufferedReader, BufferedWriter, RawIOBase
 from queue import SimpleQueue
-from typing import BinaryIO
+from typing import Any, BinaryIO
 
 import pyrage
 from pyrage import x25519
@@ -205,6 +205,6 @@ class _ChunkWriter(RawIOBase):
     def writable(self) -> bool:
         return True
 
-    def write(self, data: memoryview) -> int:  # type: ignore[override]  # a buffer
+    def write(self, data: Any) -> int:
         self._receive(bytes(data))
         return len(data)

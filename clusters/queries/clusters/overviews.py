@@ -266,7 +266,9 @@ def _select_counts(search: str) -> QuerySet[Cluster, dict[str, Any]]:
     overview_rows = Case(When(serves="", then=F("state")), default=Value(_STORES))
     groups = exceptions.values(group=overview_rows).annotate(**totals)
     everything = Cluster.objects.order_by().values(group=Value(_ALL))
-    return groups.union(everything.annotate(**totals), all=True)
+    counts: QuerySet[Cluster, dict[str, Any]]
+    counts = groups.union(everything.annotate(**totals), all=True)
+    return counts
 
 
 _read_counts = compiled_once(_select_counts)
