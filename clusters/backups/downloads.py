@@ -37,6 +37,8 @@ class Observer(NamedTuple):
     require_space: Callable[[int], None] = lambda _size: None
     # Gets the size of a chunk, the bytes that have arrived, and the total.
     advance: Callable[[int, int, int], None] = lambda _size, _current, _total: None
+    # Called once the part of an earlier attempt has been read again.
+    resume: Callable[[], None] = lambda: None
 
 
 def download_snapshot(
@@ -68,8 +70,9 @@ def download_file(
     `use` raises BackendError if the content is damaged. It is called again if the
     download starts over.
     """
-    for restarts in range(_MAX_RESTARTS + 1):
-        download = _Download(files, path, beside, observer)
+    restarts = 0
+    while True:
+        download = _Download(files, path, beside, observer, restarts)
         try:
             with closing(download.read()) as chunks:
                 use(chunks)
@@ -79,27 +82,42 @@ def download_file(
             download.discard()
             # The copy is not to blame if it was replaced in between, or if a power
             # loss has damaged the earlier part.
-            if not download.is_continued or restarts == _MAX_RESTARTS:
+            if not download.is_continued or download.restarts == _MAX_RESTARTS:
                 raise
+            restarts = download.restarts + 1
         else:
             download.discard()
             return
 
 
 class _Download:
-    """One pass over a file. It `is_continued` unless one response had all chunks."""
+    """One pass over a file. It `is_continued` unless one response had all chunks.
+
+    The name of the part file counts the `restarts`, so that their limit also holds if
+    each pass takes several attempts.
+    """
 
     def __init__(
-        self, files: SnapshotDestination, path: str, beside: Path, observer: Observer
+        self,
+        files: SnapshotDestination,
+        path: str,
+        beside: Path,
+        observer: Observer,
+        restarts: int,
     ) -> None:
         self.is_continued = False
         self._read, self._observer = partial(files.read_file, path), observer
         self._size, version = files.stat(path)
         observer.check()  # that call may have hung until the caller gave up
         tag = hashlib.sha256(version.encode()).hexdigest()[:16]
-        self._part = beside.with_suffix(f"{DOWNLOAD_SUFFIX}{tag}{PART_SUFFIX}")
+        parts = [
+            beside.with_suffix(f"{DOWNLOAD_SUFFIX}{tag}{'+' * count}{PART_SUFFIX}")
+            for count in range(_MAX_RESTARTS + 1)
+        ]
         with translate_os_errors(beside.parent):
             beside.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            self._part = next(filter(Path.exists, parts), parts[restarts])
+            self.restarts = max(restarts, parts.index(self._part))
             for other in find_downloads(beside) - {self._part}:
                 other.unlink()  # the file was replaced since
 
@@ -115,7 +133,9 @@ class _Download:
                 self.is_continued = True
                 self._observer.check()
                 yield chunk
-            rest = self._receive(current := part.tell())
+            if current := part.tell():
+                self._observer.resume()
+            rest = self._receive(current)
             with closing(rest), closing(process_beside(rest, part.write)) as chunks:
                 for chunk in chunks:
                     current += len(chunk)

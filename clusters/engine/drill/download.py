@@ -30,9 +30,11 @@ from clusters.engine.drill.selection import UnusableBackupError, select_data
 from clusters.engine.drill.workspace import Workspace, parse_segments
 from clusters.models import Cluster, Operation, Place
 
-# The next slice must decrypt the downloaded part again, so a slice is long. At each
-# checkpoint it saves its progress, or ends if another operation waits for a worker.
-SLICE_SECONDS, CHECKPOINT_SECONDS = 30 * 60.0, 60.0
+# A slice is long, because the next one must decrypt the downloaded part again. But the
+# same task may go on with another slice, or with the replay and the test restore.
+SLICE_SECONDS = 10 * 60.0
+# This often, a slice saves its progress, or ends if an operation waits for a worker.
+CHECKPOINT_SECONDS = 60.0
 # Segments are uploaded in parallel and merged, so one listing may show a false gap.
 GAP_PAUSE_SECONDS, _GAP_LISTINGS = 2.0, 3
 _MAX_LISTINGS = 20
@@ -102,7 +104,9 @@ class _Download:
         self._files, uuid = open_read_only(place), str(self._cluster.pk)
         self._inspector = CopyInspector(place, self._files, uuid, work.pace)
         self._log = ChangeLogFolder(work.folder.root, uuid)
-        self._observer = Observer(work.pace, work.require_space, self._advance)
+        self._observer = Observer(
+            work.pace, work.require_space, self._advance, work.restart_timing
+        )
         self._until = time.monotonic() + SLICE_SECONDS
         self._checkpoint_at: float | None = None
 

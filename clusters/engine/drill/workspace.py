@@ -103,12 +103,17 @@ class Workspace:
 
     @contextmanager
     def timing(self) -> Iterator[None]:
-        began = self._timed_since = time.monotonic()
+        self._timed_since = time.monotonic()
         try:
             yield
         finally:
-            self.progress.seconds += time.monotonic() - began
+            self.progress.seconds += time.monotonic() - self._timed_since
             self._timed_since = None
+
+    def restart_timing(self) -> None:
+        """Omit the current block's time so far, which an earlier slice has counted."""
+        if self._timed_since is not None:
+            self._timed_since = time.monotonic()
 
     def require_space(self, size: int) -> None:
         self.pace()

@@ -24,7 +24,7 @@ from clusters.disk import read_json
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine.backups import scheduler
 from clusters.engine.backups.drill_scheduler import start_due_drill
-from clusters.engine.drill import download
+from clusters.engine.drill import download, workspace
 from clusters.engine.health import automation, full_check
 from clusters.engine.reconcile import maintain_snapshots
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
@@ -40,6 +40,7 @@ from clusters.models import (
 )
 from clusters.models.history import load_history
 from clusters.queries.advisory import collect_advisory
+from clusters.tasks import run_operation
 from tests.engine.backups import test_destination_sync as syncs
 from tests.engine.backups.test_bulk_writes import write
 from tests.engine.backups.test_destination_sync import sync_destinations
@@ -403,6 +404,49 @@ def test_a_download_saves_its_progress_and_yields_only_to_other_operations(
     assert saved[-1]["report"]["downloaded_bytes"] == 2 * third
     assert saved[-1]["source"]
     assert saved[-1]["seconds"] > 0
+
+
+@pytest.fixture
+def slices(nas, monkeypatch):
+    """End each slice after a third of the copy; return the offsets of all reads."""
+    read, offsets = destination.SnapshotDestination.read_file, []
+
+    def read_third(files, key, offset):
+        offsets.append(offset)
+        assert len(offsets) < 20
+        content = b"".join(read(files, key, 0))
+        yield content[offset:][: len(content) // 3 + 1]
+
+    monkeypatch.setattr(destination.SnapshotDestination, "read_file", read_third)
+    monkeypatch.setattr(download, "SLICE_SECONDS", 0)
+    return offsets
+
+
+def test_a_damaged_copy_that_takes_several_slices_fails_the_drill(nas, slices, drill):
+    flip_byte(next(nas.glob("*/*.db")))
+    assert [file.fault for file in drill().files] == ["damaged"]
+    assert slices.count(0) == 3
+
+
+def test_the_recovery_time_omits_what_a_slice_decrypts_again(
+    slices, drill, monkeypatch
+):
+    clock = Mock(**{"monotonic.return_value": 0})
+
+    def take_a_second_per_byte(_files, chunks):
+        for chunk in chunks:
+            clock.monotonic.return_value += len(chunk)
+            yield chunk
+
+    monkeypatch.setattr(workspace, "time", clock)
+    monkeypatch.setattr(
+        destination.SnapshotDestination, "decrypt", take_a_second_per_byte
+    )
+    assert drill().recovery_seconds <= Snapshot.objects.get().size < clock.monotonic()
+
+
+def test_a_slice_leaves_most_of_a_task_to_the_steps_after_it():
+    assert run_operation.soft_time_limit > 4 * download.SLICE_SECONDS
 
 
 @pytest.mark.parametrize("is_preempted", [True, False])
