@@ -432,7 +432,7 @@ class SnapshotDestination:
     def _download(self, key: str, suffix: str, offset: int = 0) -> Generator[bytes]:
         name = f"{key}{suffix}"
         options: Any = {"range": {"offset": offset}} if offset else None
-        with self._translate_errors(reading=key):
+        with self._translate_errors(reading=key):  # in a folder, only to check the name
             found = obstore.get(self._store, name, options=options)
         chunks = (
             map(bytes, found.stream(min_chunk_size=CHUNK_BYTES))

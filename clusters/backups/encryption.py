@@ -150,7 +150,7 @@ def _transform(
             errors.append(error)
         events.put(_Event.ENDED)
 
-    remaining = iter(chunks)
+    remaining = filter(None, chunks)  # a compressor yields mostly empty ones
     events.put(_Event.NEEDS_INPUT)
     worker = threading.Thread(target=run, name="age", daemon=True)
     worker.start()

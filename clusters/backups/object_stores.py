@@ -195,7 +195,7 @@ def open_folder_store(location: DestinationAddress) -> LocalStore:
 
 
 def read_folder_file(path: Path, offset: int) -> Iterator[bytes]:
-    """Read in large chunks. The client switches threads for every 8 KiB."""
+    """Read in large chunks; obstore would switch threads for every 8 KiB."""
     with path.open("rb") as file:
         file.seek(offset)
         while chunk := file.read(CHUNK_BYTES):
@@ -203,9 +203,9 @@ def read_folder_file(path: Path, offset: int) -> Iterator[bytes]:
 
 
 def write_folder_file(path: Path, chunks: Iterable[bytes]) -> int:
-    """Replace a file once it is on disk, and return its size.
+    """Write a file atomically, and return its size.
 
-    The client would leave all flushing until the end.
+    Unlike obstore, it starts flushing while the chunks arrive.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
     part = path.with_name(f"{path.name}#{uuid.uuid4().int % 10**9}")

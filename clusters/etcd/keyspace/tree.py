@@ -43,9 +43,10 @@ class Child(NamedTuple):
 
 
 class _Reach:
-    """Where a range ends: after its start's group of keys, and the next possible one.
+    """Chooses where the next range ends.
 
-    The keys of a group share their first `_depth` bytes.
+    Keys with the same first `_depth` bytes form a group. A range covers the rest of the
+    current group and the next group: with a depth of 2, `a1…` and `a2…`.
     """
 
     def __init__(self, prefix: bytes) -> None:
