@@ -91,8 +91,8 @@ class SnapshotFolder:
         parts = [data_part := _part_path(data)]
         with translate_os_errors(data.parent):
             make_folder(data.parent)
+            size, digest = _write_data(data_part, chunks, sha256)
             try:
-                size, digest = _write_data(data_part, chunks, sha256)
                 manifest = replace(manifest, size=size, sha256=digest)
                 manifest = complete(manifest, data_part)
                 # At a compacted revision, HashKV reports the previous compaction.
@@ -246,18 +246,28 @@ def _iter_complete_keys(folder: Path) -> Iterator[str]:
 
 
 def _write_data(path: Path, chunks: Iterable[bytes], sha256: str) -> tuple[int, str]:
-    """Write the file and return its size and SHA-256.
+    """Write the file and return its size and SHA-256, or leave no file.
 
     Raises Unavailable if the checksum trailer does not match.
     """
     checksum = Checksum()
     with path.open("xb") as file:
-        size = write_durably(file, process_beside(chunks, checksum.update))
-    require_checksum(checksum.file_sha256, sha256)
+        try:
+            size = write_durably(file, process_beside(chunks, checksum.update))
+            require_checksum(checksum.file_sha256, sha256)
+            _require_trailer(checksum)
+        except BaseException:
+            # While a read hung, the next attempt may have replaced the file.
+            if os.fstat(file.fileno()).st_nlink:
+                path.unlink(missing_ok=True)
+            raise
+    return size, checksum.file_sha256
+
+
+def _require_trailer(checksum: Checksum) -> None:
     if not checksum.is_valid:
         text = say("The received snapshot is corrupt: its checksum does not match.")
         raise Unavailable(text, code="snapshot_damaged")
-    return size, checksum.file_sha256
 
 
 def _write_manifest(path: Path, manifest: Manifest) -> None:

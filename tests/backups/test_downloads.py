@@ -237,3 +237,17 @@ def test_a_full_disk_leaves_only_stored_bytes(bucket, tmp_path, monkeypatch, nam
     assert caught.value.code == "disk_full"
     assert_fetches(bucket, tmp_path)
     assert bucket.offsets == [0, size]
+
+
+def test_an_abandoned_download_leaves_the_file_of_its_successor(tmp_path):
+    folder, successor = SnapshotFolder(tmp_path), tmp_path / f"{TAKEN.key}.db.part"
+
+    def hang_until_replaced():
+        yield b"first"
+        folder.discard_partial(TAKEN.key)
+        successor.write_bytes(b"second")
+        raise TimeoutError
+
+    with pytest.raises(BackendError):
+        folder.save(TAKEN, hang_until_replaced(), lambda: None)
+    assert successor.read_bytes() == b"second"
