@@ -24,8 +24,9 @@ copy; head -c 1024 /dev/zero"""
 ARCHITECTURE = "arch=ETCD_UNSUPPORTED_ARCH=$(uname -m | sed s/aarch64/arm64/)"
 # etcd applies the WAL of the copy in $work, where neither peers nor other users reach
 # it. $commit first marks every entry as committed, as a new leader would. Some
-# installers have a script named etcd that starts the real member. Although it is
-# alone, etcd waits for an election timeout.
+# installers have a script named etcd that starts the real member.
+# The default election timeout keeps each lease for at least 2 s after the election.
+# With a shorter one, a slow machine revokes leases and deletes their keys in the copy.
 APPLY_WAL = (
     ARCHITECTURE
     + r"""
@@ -37,7 +38,6 @@ truncate -s "${commit%:*}" "$segment"; echo "${commit#*:}" | base64 -d >>"$segme
 for alone in "unshare -n" "unshare -rn" ""; do ! $alone true 2>/dev/null || break; done
 (cd "$work" && exec $alone env -i PATH="$PATH" HTTP_PROXY=127.0.0.1:1 \
   HTTPS_PROXY=127.0.0.1:1 "$arch" "$etcd" --data-dir=. --force-new-cluster \
-  --heartbeat-interval=30 --election-timeout=300 \
   --quota-backend-bytes=-1 --listen-peer-urls=unix://peer:0 \
   --listen-client-urls=unix://client:0 --advertise-client-urls=unix://client:0 \
 ) >"$work/log" 2>&1 &
