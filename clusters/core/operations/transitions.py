@@ -31,8 +31,8 @@ class OperationStatus:
     pause between two turns, or with `rolls_back_turn` a rollback of the latest turn.
     With `pauses_on_failure`, a member that fails to restart pauses the operation
     instead of rolling back all members. `is_applied` means only the final write check
-    is left, so clients already use the result. `is_refused` means a precondition failed
-    while only new volumes had been written.
+    is left, so clients already use the result. `is_refused` means that a cut-over's
+    first check of its source failed, when only new volumes had been written.
     """
 
     rules: OperationRules

@@ -100,7 +100,7 @@ for folder in $PATH "${program%/*}"; do
   ! "$folder/etcdutl" snapshot restore --help 2>&1 | grep -q bump-revision ||
     show tools "$folder"
 done; unset IFS"""
-# A peer port takes HTTP/2 for gRPC.
+# etcd's peer port treats every HTTP/2 request as gRPC.
 _CURL = "curl -q -s --http1.1 --globoff --noproxy '*' --proto =http,https --max-time 1"
 _PEER_FILES = {
     "--cacert": "trusted-ca-file",
