@@ -7,7 +7,7 @@ import pytest
 
 from clusters.core.etcd.access import Endpoint, MemberAccess
 from clusters.core.members.stalled_join import MAX_RESTART_BYTES, JoinState, may_restart
-from clusters.core.observed import ListedMember
+from clusters.core.observed import ListedMember, MemberReport
 from clusters.etcd.joining import probe_join
 from clusters.etcd.unauthenticated import parse_peer_members
 from tests.ports import free_port
@@ -63,4 +63,6 @@ def test_invalid_answer_of_a_peer_port_lists_no_members(body):
 def test_only_a_small_learner_of_a_safe_release_may_be_restarted(
     entry, version, db_size, is_allowed
 ):
-    assert may_restart(entry, version, db_size) is is_allowed
+    voter = MemberReport(endpoint="", reachable=True, version="3.5.36", db_size=db_size)
+    assert may_restart(entry, version, [voter]) is is_allowed
+    assert may_restart(entry, "3.5.36", [replace(voter, version=version)]) is is_allowed

@@ -34,8 +34,7 @@ def restart_if_stalled(
             return
         listed = cluster.membership().listed()
         entry = next((one for one in listed if one.id == member_id), None)
-        db_size = max(one.db_size for one in cluster.serving.values())
-        if may_restart(entry, machine.seen.release, db_size):
+        if may_restart(entry, machine.seen.release, cluster.serving.values()):
             machine.run(machine.scripts.restart(member.id))
 
 

@@ -114,5 +114,4 @@ def _may_stop(job: Job) -> bool:
     except BackendError:
         return False
     entry = next((one for one in listed if f"{one.id:x}" == job.member.etcd_id), None)
-    db_size = max(report.db_size for report in serving.values())
-    return may_restart(entry, job.spec.version, db_size)
+    return may_restart(entry, job.spec.version, serving.values())

@@ -1,12 +1,17 @@
 """A new learner is restarted once if its join stalls, and in no other case."""
 
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
 from django.utils import timezone
 
 from clusters import actions, queries
+from clusters.core.errors import Unavailable
+from clusters.core.members.stalled_join import JoinState
 from clusters.core.plan import StepKind
+from clusters.core.text import say
+from clusters.engine import epochs
 from clusters.engine.health import full_check
 from clusters.engine.operations.step_runner import StepRunner
 from clusters.engine.steps import stalled_learner
@@ -64,6 +69,44 @@ def test_learner_of_a_large_database_is_not_restarted(replacement, world, finish
     world.fill("a-etcd1", 200 << 20)
     assert finish(replacement).state == "succeeded"
     assert list_stops(world) == []
+
+
+def test_learner_is_not_restarted_if_a_voter_may_have_sent_a_faulty_snapshot(
+    replacement, world, finish, monkeypatch
+):
+    probe_all = FakeConnection.probe_all
+
+    def with_old_voter(*arguments):
+        reports = probe_all(*arguments)
+        return reports | {"etcd3": replace(reports["etcd3"], version="3.5.4")}
+
+    def probe_join(*_):
+        monkeypatch.setattr(FakeConnection, "probe_all", with_old_voter)
+        return JoinState.STALLED
+
+    monkeypatch.setattr(FakeConnection, "probe_join", probe_join)
+    assert finish(replacement).state == "succeeded"
+    assert list_stops(world) == []
+
+
+def test_learner_is_stopped_only_once_the_epoch_on_its_host_was_read(
+    replacement, world, finish, monkeypatch
+):
+    enter, confirm_host, stops = stalled_learner._enter, epochs.confirm_host, []
+
+    def fail_once(*arguments):
+        stops.append(list_stops(world))
+        if len(stops) == 1:
+            raise Unavailable(say("Try again."), code="host_unreachable")
+        confirm_host(*arguments)
+
+    def watch_epoch(job, stage):
+        monkeypatch.setattr(epochs, "confirm_host", fail_once)
+        return enter(job, stage)
+
+    monkeypatch.setattr(stalled_learner, "_enter", watch_epoch)
+    assert finish(replacement).state == "succeeded"
+    assert stops[:3] == [[], [], [LEARNER]]
 
 
 def test_member_that_was_promoted_meanwhile_is_not_restarted(
