@@ -1,7 +1,7 @@
 """Write a snapshot's keys to a running cluster, each by compare-and-swap."""
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import suppress
 from typing import TypeVar
@@ -25,6 +25,11 @@ MAX_BATCH_BYTES = 512 * 1024
 # A client's write waits for the transactions that etcd received before it.
 MAX_IN_FLIGHT = 3
 _QUOTA_EXCEEDED = quota_error().code
+_REFUSALS = {
+    PutResult.CONFLICT: KeyOutcome.WRITTEN_SINCE,
+    PutResult.NO_LEASE: KeyOutcome.LEASE_EXPIRED,
+    PutResult.TOO_LARGE: KeyOutcome.TOO_LARGE,
+}
 
 Outcomes = Iterator[tuple[bytes, KeyOutcome]]
 _Batch = Sequence[ConditionalPut]
@@ -46,6 +51,8 @@ class KeyWriter:
         self.get_old_key: Callable[[bytes], bytes] | None = None
         # More than one only while the cluster accepts them.
         self._max_in_flight = 1
+        # After a conflict, each batch is read first, until one has no conflict.
+        self._expects_conflicts = False
 
     def restore(self, pairs: Iterable[KeyPair]) -> Outcomes:
         """Yield the outcome of each selected key."""
@@ -78,11 +85,18 @@ class KeyWriter:
         old_key = self.get_old_key(pair.key) if self.get_old_key else b""
         return ConditionalPut(pair.key, pair.stored.value, lease, mod_revision, old_key)
 
-    def _write(self, pool: Executor, batches: Iterable[_Batch]) -> Outcomes:
+    def _write(
+        self, pool: Executor, batches: Iterable[_Batch], *, is_retry: bool = False
+    ) -> Outcomes:
         """Yield the outcomes in order. An error follows those of all written keys."""
         sent: deque[tuple[_Batch, Future[PutResult]]] = deque()
         try:
-            for batch in batches:
+            for selected in batches:
+                batch = selected
+                if self._expects_conflicts and not is_retry:
+                    batch = yield from self._remove_conflicts(selected)
+                if not batch:
+                    continue
                 self._guard()
                 sent.append((batch, pool.submit(self._live.put_all, batch)))
                 while len(sent) >= self._max_in_flight:
@@ -112,26 +126,43 @@ class KeyWriter:
     ) -> Outcomes:
         yield from self._await_written(batch, answer)
         result, half = answer.result(), len(batch) // 2
-        self._max_in_flight = MAX_IN_FLIGHT if result == PutResult.WRITTEN else 1
+        is_accepted = result == PutResult.WRITTEN and not self._expects_conflicts
+        self._max_in_flight = MAX_IN_FLIGHT if is_accepted else 1
         if result == PutResult.WRITTEN:
             return
-        # The other writer may be an earlier attempt at this restore.
-        if result == PutResult.CONFLICT and self._live.has_values(batch):
-            yield from ((put.key, KeyOutcome.RESTORED) for put in batch)
+        rest = batch
+        if result == PutResult.CONFLICT:
+            rest = yield from self._remove_conflicts(batch)
+        if len(rest) < len(batch):
+            yield from self._write(pool, [rest], is_retry=True)
         elif half:
-            yield from self._write(pool, (batch[:half], batch[half:]))
+            yield from self._write(pool, (batch[:half], batch[half:]), is_retry=True)
         elif result == PutResult.NO_LEASE and self._can_drop_lease(batch[0].key):
-            yield from self._write(pool, [[batch[0]._replace(lease=0)]])
+            yield from self._write(pool, [[batch[0]._replace(lease=0)]], is_retry=True)
         else:
-            yield batch[0].key, self._explain(batch[0], result)
+            yield batch[0].key, _REFUSALS[result]
 
-    def _explain(self, put: ConditionalPut, result: PutResult) -> KeyOutcome:
-        if result == PutResult.NO_LEASE:
-            return KeyOutcome.LEASE_EXPIRED
-        if result == PutResult.TOO_LARGE:
-            return KeyOutcome.TOO_LARGE
-        is_gone = put.old_key and self._live.read_current_value(put.old_key) is None
-        return KeyOutcome.SOURCE_MISSING if is_gone else KeyOutcome.WRITTEN_SINCE
+    def _remove_conflicts(
+        self, batch: _Batch
+    ) -> Generator[tuple[bytes, KeyOutcome], None, _Batch]:
+        """Yield the outcomes of the puts that would fail now, and return the others."""
+        keys = (key for put in batch for key in (put.key, put.old_key) if key)
+        if (current := self._live.read_current(keys)) is None:
+            return batch
+        rest = []
+        for put in batch:
+            found = current.get(put.key)
+            # The other writer may be an earlier attempt at this restore.
+            if found is not None and found.value == put.value:
+                yield put.key, KeyOutcome.RESTORED
+            elif put.old_key and put.old_key not in current:
+                yield put.key, KeyOutcome.SOURCE_MISSING
+            elif put.mod_revision != (0 if found is None else found.mod_revision):
+                yield put.key, KeyOutcome.WRITTEN_SINCE
+            else:
+                rest.append(put)
+        self._expects_conflicts = len(rest) < len(batch)
+        return rest
 
 
 def delete_sources(

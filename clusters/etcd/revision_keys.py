@@ -1,6 +1,6 @@
 """Read a cluster's keys as they were at one revision, and write if they still are."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from enum import Enum, auto
 from functools import lru_cache
@@ -88,18 +88,20 @@ class RevisionKeys:
     def read_current_value(self, key: bytes) -> bytes | None:
         return next((each.value for each in self._session.range(key).kvs), None)
 
-    def has_values(self, puts: Sequence[ConditionalPut]) -> bool:
-        """Return whether all keys have the values of their puts now."""
+    def read_current(self, keys: Iterable[bytes]) -> dict[bytes, Any] | None:
+        """Return the `mvccpb.KeyValue`s that exist now; None if one call cannot."""
         from clusters.etcd.compat import etcdrpc
 
-        # Without a Range, etcd would treat the transaction as serializable.
-        read = {"request_range": {"key": puts[0].key, "count_only": True}}
-        request = etcdrpc.TxnRequest(success=[read])
-        for put in puts:
-            request.compare.add(
-                key=put.key, target="VALUE", result="EQUAL", value=put.value
-            )
-        return bool(self._session.txn(request).succeeded)
+        request = etcdrpc.TxnRequest()
+        for key in keys:
+            request.success.add().request_range.key = key
+        try:
+            responses = self._session.txn(request).responses
+        except PanelError as error:
+            if error.code == errors.RESPONSE_TOO_LARGE or _is_too_large(error):
+                return None
+            raise
+        return {kv.key: kv for each in responses for kv in each.response_range.kvs}
 
     def put_all(self, puts: Sequence[ConditionalPut]) -> PutResult:
         """Write all keys or none. After Unavailable, either may have happened."""
@@ -132,8 +134,7 @@ class RevisionKeys:
         except PanelError as error:
             if "requested lease not found" in str(error):
                 return PutResult.NO_LEASE
-            is_too_large = error.code == errors.request_too_large_error().code
-            if is_too_large or "too many operations" in str(error):
+            if _is_too_large(error):
                 return PutResult.TOO_LARGE
             raise
         self.written_revision = response.header.revision
@@ -164,6 +165,11 @@ class RevisionKeys:
 
 def _outdated_error(text: Text) -> ConflictError:
     return ConflictError(text, code="comparison_outdated", advice=say("Compare again."))
+
+
+def _is_too_large(error: PanelError) -> bool:
+    has_too_many_bytes = error.code == errors.request_too_large_error().code
+    return has_too_many_bytes or "too many operations" in str(error)
 
 
 def _require_revision(request: Any, key: bytes, mod_revision: int) -> None:

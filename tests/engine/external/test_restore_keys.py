@@ -29,8 +29,16 @@ from clusters.engine.backups import key_comparison
 from clusters.engine.operations import dispatch
 from clusters.engine.operations.step_runner import StepRunner
 from clusters.engine.steps import restore_keys as restore_step
+from clusters.etcd.keyspace.session import KeySession
 from clusters.etcd.revision_keys import RevisionKeys
-from clusters.models import AuditEntry, Event, Operation, Place, StepRecord
+from clusters.models import (
+    AuditEntry,
+    Event,
+    ExternalCluster,
+    Operation,
+    Place,
+    StepRecord,
+)
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.engine.external import key_restore
@@ -152,6 +160,83 @@ def test_writes_after_the_comparison_are_kept_and_reported(keys, monkeypatch):
     assert done.explanation == (
         f"Restored 194 keys. Skipped 4 keys (written after the comparison): {skipped}."
     )
+
+
+def limit_panel_to_prefix(keys):
+    etcd = keys.etcd
+    etcd.etcdctl("role", "add", "app")
+    etcd.etcdctl(
+        "role", "grant-permission", "app", "readwrite", keys.prefix, "--prefix"
+    )
+    etcd.etcdctl("user", "add", "app:secret")
+    etcd.etcdctl("user", "grant-role", "app", "app")
+    etcd.enable_auth()
+    external = ExternalCluster.objects.get()
+    external.set_settings(replace(etcd.settings, user="app", password="secret"))
+    external.save()
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
+def test_a_batch_with_conflicts_costs_one_more_call(
+    connect, tmp_path, monkeypatch, line
+):
+    batches, calls, txn = 6, [], KeySession.txn
+    values = numbered(batches * writing.MAX_BATCH_KEYS)
+    later = dict.fromkeys(list(values)[::20], b"later")
+    with running_etcd(tmp_path / "etcd", line=line) as etcd, connect(etcd) as keys:
+        keys.put(values)
+        keys.take_snapshot()
+        keys.delete_all()
+        operation = keys.request_restore()
+        keys.put(later | {"0001": values["0001"]})
+        limit_panel_to_prefix(keys)
+        monkeypatch.setattr(KeySession, "txn", lambda *a: calls.append(1) or txn(*a))
+
+        done = keys.finish(operation)
+
+        etcd.etcdctl("auth", "disable")
+        assert keys.values() == values | later
+        assert {kv.version for kv in keys.stored().values()} == {1}
+    skipped = ", ".join(keys.prefix + name for name in list(later)[:20])
+    assert done.explanation == (
+        "Restored 729 keys. Skipped 39 keys (written after the comparison): "
+        f"{skipped}, …."
+    )
+    assert len(calls) == 2 * batches + 1
+
+
+@pytest.mark.guarantee
+def test_a_write_after_the_read_of_a_batch_is_kept(keys, monkeypatch):
+    keys.put(numbered(5))
+    keys.take_snapshot()
+    keys.delete_all()
+    operation = keys.request_restore()
+    keys.put({"0000": b"later"})
+    read_current = RevisionKeys.read_current
+
+    def read_and_write(self, wanted):
+        found = read_current(self, wanted)
+        keys.put({"0003": b"later"})
+        return found
+
+    monkeypatch.setattr(RevisionKeys, "read_current", read_and_write)
+    assert keys.finish(operation).explanation.startswith("Restored 3 keys. Skipped 2")
+    assert keys.values() == numbered(5) | {"0000": b"later", "0003": b"later"}
+
+
+def test_conflicts_in_a_cluster_that_allows_few_operations(connect, tmp_path):
+    with (
+        running_etcd(tmp_path / "etcd", flags=["--max-txn-ops=40"]) as etcd,
+        connect(etcd) as keys,
+    ):
+        for name, value in numbered(200).items():
+            keys.put({name: value})
+        keys.take_snapshot()
+        keys.delete_all()
+        operation = keys.request_restore()
+        keys.put(later := dict.fromkeys(("0127", "0199"), b"later"))
+        assert keys.finish(operation).explanation.startswith("Restored 198 keys.")
+        assert keys.values() == numbered(200) | later
 
 
 @pytest.mark.guarantee
