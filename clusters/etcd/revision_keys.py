@@ -15,6 +15,7 @@ from clusters.etcd.keyspace.scan import Pager
 if TYPE_CHECKING:
     from clusters.etcd.keyspace.session import KeySession
 
+COMPARISON_OUTDATED = "comparison_outdated"
 _MAX_KNOWN_LEASES = 10_000
 _MOD, _EQUAL = 2, 0  # of etcd's Compare
 
@@ -164,7 +165,7 @@ class RevisionKeys:
 
 
 def _outdated_error(text: Text) -> ConflictError:
-    return ConflictError(text, code="comparison_outdated", advice=say("Compare again."))
+    return ConflictError(text, code=COMPARISON_OUTDATED, advice=say("Compare again."))
 
 
 def _is_too_large(error: PanelError) -> bool:

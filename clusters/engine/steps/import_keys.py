@@ -8,7 +8,7 @@ from clusters.backups.key_restore import KeyWriter, Outcomes, delete_sources
 from clusters.core.backups.key_comparison import KeyState, estimate_size
 from clusters.core.backups.key_import import FREE_SPACE, ImportOptions, ImportProgress
 from clusters.core.backups.key_restore import KeyOutcome
-from clusters.core.errors import BackendError, PanelError
+from clusters.core.errors import BackendError
 from clusters.core.keyspace.encoding import NUL, prefix_range
 from clusters.core.keyspace.errors import request_too_large_error
 from clusters.core.keyspace.limits import MAX_VALUE_BYTES
@@ -17,9 +17,6 @@ from clusters.core.text import say
 from clusters.engine.steps.restore_keys import KeyRestore, WriteKeys
 from clusters.etcd.revision_keys import ConditionalDelete, RevisionKeys
 
-_CONTINUE = say(
-    "Only some keys are done. Repeat the import, copy or rename to finish the others."
-)
 # A rename reports these under the old name, since it creates no key with the new one.
 _ABOUT_OLD_KEY = frozenset({KeyOutcome.LEASE_EXPIRED, KeyOutcome.TOO_LARGE})
 
@@ -28,18 +25,17 @@ class _KeyImport(KeyRestore):
     """One attempt at the step."""
 
     progress_type = ImportProgress
+    outdated_advice = say(
+        "Only some keys are done. Repeat the import, copy or rename to finish the "
+        "others."
+    )
 
     def run(self) -> bool:
         self._options = from_wire(ImportOptions, self._request["options"])
         staging = self._job.backends.catalog.folder.imports
         with staging.open(self._request["file"], self._options) as self._keys:
             scope, selection = KeyScope(self._keys.prefix), self._options.to_selection()
-            try:
-                is_done = self._write_with_retries(self._keys, scope, selection)
-            except PanelError as error:
-                if error.code == "comparison_outdated":
-                    error.advice = _CONTINUE
-                raise
+            is_done = self._write_with_retries(self._keys, scope, selection)
         if is_done and self.progress.counts[KeyOutcome.TOO_LARGE]:
             raise request_too_large_error()  # a script must not take it for complete
         return is_done

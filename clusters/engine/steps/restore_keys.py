@@ -20,7 +20,7 @@ from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.restore import await_source
 from clusters.engine.steps.restore_state import get_source_snapshot
-from clusters.etcd.revision_keys import RevisionKeys
+from clusters.etcd.revision_keys import COMPARISON_OUTDATED, RevisionKeys
 from clusters.models import Cluster, StepRecord
 
 # Long enough for an election. Waiting longer would keep a repair from starting.
@@ -33,6 +33,12 @@ class KeyRestore:
     """One attempt at the step."""
 
     progress_type: ClassVar = RestoreProgress
+    # Without the compared revision, a key that a client has deleted since looks like
+    # one that was missing then, so the attempt cannot continue.
+    outdated_advice: ClassVar = say(
+        "The keys written so far stay. For the others, compare again and start a new "
+        "restore; a retry would use the old revision."
+    )
 
     def __init__(
         self, job: Job, request: Mapping[str, Any], stored: Mapping[str, Any]
@@ -134,7 +140,9 @@ class WriteKeys(StepHandler):
                 job.scratch[_FINISHED] = "yes"
         except PanelError as error:
             text = say("{first} {second}", first=error.text, second=restore.describe())
-            raise BackendError(text, code=error.code, advice=error.advice) from error
+            is_outdated = error.code == COMPARISON_OUTDATED
+            advice = restore.outdated_advice if is_outdated else error.advice
+            raise BackendError(text, code=error.code, advice=advice) from error
         job.scratch[_PROGRESS] = json.dumps(restore.progress.as_json())
 
     def verify(self, job: Job, observed: Any) -> Outcome | None:

@@ -288,7 +288,7 @@ def stopped_at_snapshot(operation: Operation) -> bool:
 def _can_retry(operation: Operation) -> bool:
     if not operation.is_over or operation.state == OperationState.SUCCEEDED:
         return False
-    if operation.remedy == DISCONNECT:
+    if operation.remedy == DISCONNECT or operation.code == "comparison_outdated":
         return False
     # An import's file is deleted when it ends.
     return (

@@ -373,6 +373,30 @@ def test_outdated_comparison_changes_nothing(keys):
     assert keys.values() == {"b": b"1"}
 
 
+@pytest.mark.guarantee
+def test_restore_stops_at_a_compaction_and_says_how_to_finish(keys, monkeypatch):
+    keys.put(numbered(300))
+    keys.take_snapshot()
+    keys.delete_all()
+    keys.put({"0299": b"changed"})
+    operation = keys.request_restore(changed=True)
+    keys.delete("0299")
+    monkeypatch.setattr(snapshot_keys, "_MAX_BATCH_KEYS", 50)
+
+    def compact():
+        keys.client.compact(keys.client.put("elsewhere", "").header.revision)
+
+    with monkeypatch.context() as patch:
+        after_each_write(patch, compact)
+        done = keys.finish(operation)
+    assert (done.error_code, done.can_retry) == ("comparison_outdated", False)
+    assert done.explanation.endswith(f"Restored {len(keys.values())} keys.")
+    assert "0299" not in keys.values()
+    assert "compare again and start a new restore" in done.advice
+    assert keys.restore().state == "succeeded"
+    assert keys.values() == numbered(300)
+
+
 def test_keys_keep_a_lease_that_exists_and_are_skipped_if_it_expired(keys):
     kept, expired = keys.client.lease(3600), keys.client.lease(3600)
     keys.put({"kept": b"1"}, kept.id)
