@@ -1,5 +1,6 @@
 """Progress displays: a redrawn bar for terminals, plain lines otherwise."""
 
+import time
 from collections.abc import Mapping
 from typing import Protocol
 
@@ -14,6 +15,7 @@ from clusters.queries.codes import translate_code
 from clusters.queries.step_titles import format_step
 
 BAR_WIDTH = 24
+PERCENTAGE_SECONDS = 10.0
 _CLEAR_LINE = "\r\x1b[K"
 _CLEAR_LINE_ABOVE = "\x1b[A\x1b[K"
 _LEVEL_PREFIXES: Mapping[str, str] = {"info": "", "warn": "! ", "error": "x "}
@@ -34,13 +36,16 @@ def select_display(output: Output) -> ProgressDisplay:
 class LineDisplay:
     """Prints each log line with the number of steps completed so far.
 
-    It also prints each new diagnosis of a member that the operation waits for.
+    It also prints each new diagnosis of a member that the operation waits for, and
+    the percentages of running steps that have changed while the log was silent.
     """
 
     def __init__(self, output: Output) -> None:
         self.output = output
         self.done = 0
         self.explained: set[tuple[str, str]] = set()
+        self.percentages = ""
+        self.printed_at = time.monotonic()
 
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
         for line in lines:
@@ -54,7 +59,18 @@ class LineDisplay:
             if member.why and member.why not in logged and reason not in self.explained:
                 self.explained.add(reason)
                 self.output.write(f"{member.name}: {member.notes[0]}")
+        if lines:
+            self.printed_at = time.monotonic()
+        elif time.monotonic() - self.printed_at >= PERCENTAGE_SECONDS:
+            self._show_percentages(progress)
         self.output.flush()
+
+    def _show_percentages(self, progress: OperationProgress) -> None:
+        running = _running_steps(progress)
+        if "%" in running and running != self.percentages:
+            self.percentages, self.printed_at = running, time.monotonic()
+            at = f"{timezone.now():%H:%M:%S}"
+            self.output.write(f"[{self.done}/{progress.steps_total}] {at} {running}")
 
     def note(self, message: str) -> None:
         self.output.write(message)

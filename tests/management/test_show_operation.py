@@ -1,7 +1,9 @@
 """`show_operation`: the steps, the log and the result."""
 
 from clusters.core.text import say
-from clusters.models import Event, Operation
+from clusters.management import progress_display
+from clusters.management.terminal.local import LocalTerminal
+from clusters.models import Event, Operation, StepRecord
 from clusters.models.event import LogLine
 from clusters.queries.operations.progress import EVENT_PAGE
 
@@ -42,6 +44,34 @@ def test_following_ends_at_the_timeout(manage, create):
     done = manage("show_operation", "a", "--follow", "--timeout", "0.01", "--json")
 
     assert (done.code, done.json()["state"]) == (4, "queued")
+
+
+def test_following_prints_each_new_percentage_of_a_silent_step(
+    manage, create, worker, monkeypatch
+):
+    create("--wait")
+    Operation.objects.update(state="running", finished_at=None)
+    step = StepRecord.objects.filter(pk=StepRecord.objects.all()[0].pk)
+    counts = [50, 50, 150]
+
+    def advance(*_):
+        if counts:
+            numbers = {"current": counts.pop(0), "total": 200}
+            step.update(kind="restore_keys", target="a", state="running")
+            step.update(progress=numbers)
+        else:
+            step.update(state="succeeded")
+            Operation.objects.update(state="succeeded")
+
+    monkeypatch.setattr(LocalTerminal, "wait", advance)
+    monkeypatch.setattr(progress_display, "PERCENTAGE_SECONDS", 0)
+
+    lines = manage("show_operation", "a", "--follow").out.splitlines()
+
+    assert [line.split(" ", 2)[2] for line in lines if line.endswith("%")] == [
+        "Restore keys of a 25%",
+        "Restore keys of a 75%",
+    ]
 
 
 def test_a_log_longer_than_one_page_is_complete(manage, create):
