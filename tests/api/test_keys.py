@@ -9,6 +9,7 @@ from http.client import HTTPConnection
 from urllib.parse import urlencode
 
 import pytest
+from asgiref.sync import async_to_sync
 from django.apps import apps
 from django.db import OperationalError
 
@@ -22,6 +23,7 @@ from clusters.models.audit import AuditEntry
 from tests import builders
 from tests.api.conftest import ApiClient
 from tests.api.servers import Broker, Stream, WebServer
+from tests.api.test_snapshots import read_all
 from tests.engine.auth.test_audit_entries import expire_requests
 from tests.engine.external.rows import store_external
 from tests.engine.external.test_tunnel import gateways  # noqa: F401 (a fixture)
@@ -266,6 +268,19 @@ def test_bad_input_is_refused(keys):
     ):
         assert keys.send(method, route, body, **query)[0] == 400, (route, query)
     assert keys.get()["total"] == 0
+
+
+def test_a_folder_with_too_long_a_name_says_how_to_see_its_keys(keys, etcd):
+    folder = f"/{'f' * 5000}/"
+    etcd.etcdctl("put", f"{folder}a", "1")
+    status, answer = keys.send("GET", "", prefix=folder)
+    assert (status, answer["code"]) == (400, "key_too_long")
+    assert "export a shorter prefix of them, or list it with an" in answer["detail"]
+    listed = keys.get(prefix=folder[:100], separator="")
+    assert [each["key"] for each in listed["results"]] == [f"{folder}a"]
+    export = keys.api.send("GET", path("export/", prefix=folder[:100], format="json"))
+    content = async_to_sync(read_all)(export.streaming_content)
+    assert json.loads(content) == {f"{folder}a": "1"}
 
 
 def test_an_external_cluster_is_read_only_until_allowed(keys, manage):  # noqa: F811

@@ -64,6 +64,13 @@ def parse_prefix(text: str, field: str = "prefix") -> bytes:
     prefix = key_from_text(text)
     if len(prefix) > MAX_KEY_BYTES:
         message = say("Use at most {count} bytes.", count=MAX_KEY_BYTES)
+        if field in {"key", "prefix"}:
+            message = say(
+                "Use at most {count} bytes. To see longer keys, export a shorter "
+                "prefix of them, or list it with an empty separator. To change one, "
+                "use etcdctl.",
+                count=MAX_KEY_BYTES,
+            )
         raise field_error(field, "key_too_long", message)
     return prefix
 
