@@ -264,6 +264,10 @@ class SnapshotDestination:
         """Return whether a file has the size of that content, and the panel's key."""
         if not self._identity:
             return listed_size == plain_size
+        check = partial(self._fits_header, path, plain_size, listed_size)
+        return check() or check()  # the header may have been damaged in transit
+
+    def _fits_header(self, path: str, plain_size: int, listed_size: int) -> bool:
         try:
             found = self._read_start(path)
         except BackendError as error:  # such as an archived file
@@ -471,17 +475,12 @@ class SnapshotDestination:
         return self._read_json(name, _MAX_MANIFEST_BYTES)
 
     def _read_json(self, name: str, limit: int) -> dict[str, Any]:
-        found = self._read_small(name, limit)
-        if found is None:
-            return {}
-        with suppress(ValueError, BackendError):
-            plaintext = (
-                b"".join(decrypt_stream([found], self._identity))
-                if self._identity
-                else found
-            )
-            content = json.loads(plaintext)
-            return content if isinstance(content, dict) else {}
+        for _attempt in range(2):  # it may have been damaged in transit
+            if (found := self._read_small(name, limit)) is None:
+                break
+            with suppress(ValueError, BackendError):
+                content = json.loads(b"".join(self.decrypt([found])))
+                return content if isinstance(content, dict) else {}
         return {}
 
     def _write_manifest(self, key: str, content: dict[str, Any]) -> None:

@@ -1,10 +1,11 @@
 """Translation of backup destination errors into error codes and advice."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from html import unescape
+from typing import TypeVar
 
 from obstore import exceptions as obstore_errors
 
@@ -15,6 +16,8 @@ from clusters.core.backups.destinations import DestinationAddress, DestinationSe
 from clusters.core.backups.sas_tokens import sas_problem
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import Text, join_sentences, quote, say
+
+_T = TypeVar("_T")
 
 UNSUPPORTED, MISSING = "place_unsupported", "copy_missing"
 _NOT_PARTIAL = "Received non-partial response when range requested"
@@ -365,3 +368,13 @@ def _extract_cause(message: str) -> str:
 def is_damage(error: BackendError) -> bool:
     """Return whether reading failed because the file is damaged or missing."""
     return error.code in {*DAMAGED_COPY_CODES, LOG_DAMAGED, "snapshot_damaged"}
+
+
+def retry_if_damaged(read: Callable[[], _T]) -> _T:
+    """Repeat a read that reports damage, which may have happened in transit."""
+    try:
+        return read()
+    except BackendError as error:
+        if not is_damage(error):
+            raise
+    return read()

@@ -70,7 +70,7 @@ def download_file(
     `use` raises BackendError if the content is damaged. It is called again if the
     download starts over.
     """
-    restarts = 0
+    restarts, is_suspect = 0, False
     while True:
         download = _Download(files, path, beside, observer, restarts)
         try:
@@ -80,11 +80,12 @@ def download_file(
             if not (is_damage(error) or isinstance(error, RangeIgnoredError)):
                 raise
             download.discard()
-            # The copy is not to blame if it was replaced in between, or if a power
-            # loss has damaged the earlier part.
-            if not download.is_continued or download.restarts == _MAX_RESTARTS:
+            # One failure may be the transfer's. That of a continued pass may mean that
+            # the copy was replaced, or that a power loss has damaged the earlier part.
+            is_confirmed = is_suspect and not download.is_continued
+            if is_confirmed or download.restarts == _MAX_RESTARTS:
                 raise
-            restarts = download.restarts + 1
+            restarts, is_suspect = download.restarts + 1, is_damage(error)
         else:
             download.discard()
             return

@@ -193,6 +193,17 @@ def test_a_damaged_part_file_is_not_blamed_on_the_copy(bucket, tmp_path):
 
 
 @pytest.mark.parametrize("at", [30, 3 * MIB, -1])
+def test_a_damaged_transfer_is_not_blamed_on_the_copy(bucket, tmp_path, at):
+    def flip():
+        bucket.stored[at] ^= 1
+
+    flip()
+    bucket.cuts, bucket.after_cut = [None], flip  # only the first response has it
+    assert_fetches(bucket, tmp_path)
+    assert bucket.offsets == [0, 0]
+
+
+@pytest.mark.parametrize("at", [30, 3 * MIB, -1])
 @pytest.mark.parametrize("is_truncated", [False, True])
 def test_a_damaged_copy_leaves_nothing(bucket, tmp_path, at, is_truncated):
     bucket.stored[at] ^= 1
@@ -201,7 +212,7 @@ def test_a_damaged_copy_leaves_nothing(bucket, tmp_path, at, is_truncated):
     with pytest.raises(BackendError) as caught:
         download(bucket.url, bucket.identity, tmp_path)
     assert caught.value.code == ("copy_damaged" if bucket.identity else "copy_altered")
-    assert (bucket.offsets, list(tmp_path.glob("*/*"))) == ([0], [])
+    assert (bucket.offsets, list(tmp_path.glob("*/*"))) == ([0, 0], [])
 
 
 def test_another_intact_snapshot_is_refused(bucket, tmp_path):

@@ -6,6 +6,7 @@ import tempfile
 from collections.abc import Callable
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from pathlib import Path
 from time import monotonic
 from typing import IO
@@ -17,7 +18,6 @@ from django.db.models import Model
 from django.utils import timezone
 
 from clusters import models
-from clusters.backups.checksum import verify_checksum
 from clusters.backups.destination import SnapshotDestination
 from clusters.backups.panel_archive import read_chunks, write_archive
 from clusters.core.backups.panel_archives import (
@@ -28,6 +28,7 @@ from clusters.core.backups.panel_archives import (
 )
 from clusters.core.errors import BackendError
 from clusters.disk import translate_os_errors
+from clusters.engine.backups.copier import verify_copy
 from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.models import Installation, Operation, Place
 from clusters.models.database_dump import dump_database
@@ -169,9 +170,8 @@ class ArchiveSync:
         file.seek(0)
         self._files.save_archive(name, self._pace.wrap(read_chunks(file)), size)
         try:
-            stored = verify_checksum(self._files.read_archive(name), digest.hexdigest())
-            for _chunk in self._pace.wrap(stored):
-                pass
+            read = partial(self._files.read_archive, name)
+            verify_copy(read, digest.hexdigest(), self._pace)
         except (BackendError, Interrupted):
             self._files.remove_archive(name)
             raise

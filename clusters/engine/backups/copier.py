@@ -3,10 +3,12 @@
 import fcntl
 import logging
 import os
-from collections.abc import Iterator
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
 
 from django.db.models import QuerySet
@@ -14,7 +16,12 @@ from django.utils import timezone
 
 from clusters.backups.checksum import ChecksumError, verify_checksum
 from clusters.backups.destination import SnapshotDestination
-from clusters.backups.destination_errors import DAMAGED_COPY_CODES, MISSING, is_damage
+from clusters.backups.destination_errors import (
+    DAMAGED_COPY_CODES,
+    MISSING,
+    is_damage,
+    retry_if_damaged,
+)
 from clusters.backups.downloads import Observer, download_snapshot
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError
@@ -69,9 +76,16 @@ def read_back(
     files: SnapshotDestination, manifest: Manifest, interrupter: Interrupter
 ) -> None:
     """Raise BackendError unless the copy has the manifest's checksum."""
-    chunks = verify_checksum(files.read_chunks(manifest.key), manifest.sha256)
-    for _chunk in interrupter.wrap(chunks):
-        pass
+    verify_copy(partial(files.read_chunks, manifest.key), manifest.sha256, interrupter)
+
+
+def verify_copy(
+    read: Callable[[], Iterable[bytes]], sha256: str, interrupter: Interrupter
+) -> None:
+    """Raise BackendError unless the chunks from `read` have the checksum."""
+    retry_if_damaged(
+        lambda: deque(interrupter.wrap(verify_checksum(read(), sha256)), maxlen=0)
+    )
 
 
 class SnapshotCopier:
@@ -120,8 +134,12 @@ class SnapshotCopier:
             download_snapshot(self._files, manifest, folder, Observer(self._pace.check))
             return
         folder.clean_up(manifest.key)  # only the decrypted file fits
-        chunks = self._pace.wrap(self._files.read_chunks(manifest.key))
-        folder.save(manifest, chunks, self._pace.check, sha256=manifest.sha256)
+
+        def save() -> None:
+            chunks = self._pace.wrap(self._files.read_chunks(manifest.key))
+            folder.save(manifest, chunks, self._pace.check, sha256=manifest.sha256)
+
+        retry_if_damaged(save)
 
     def _record_damage(self, copies: QuerySet[PlaceCopy], error: BackendError) -> None:
         """Mark the copy that could not be read, and raise any other error."""

@@ -4,6 +4,7 @@ import logging
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 from django.db import IntegrityError
@@ -11,7 +12,7 @@ from django.db.models import QuerySet
 
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.backups.change_log_destination import ChangeLogDestination
-from clusters.backups.destination_errors import MISSING, is_damage
+from clusters.backups.destination_errors import MISSING, is_damage, retry_if_damaged
 from clusters.core.backups.change_log import LOG_DAMAGED
 from clusters.core.errors import BackendError
 from clusters.engine.backups.deletion_order import select_segment_deletions
@@ -188,8 +189,10 @@ class SegmentCopier:
 
     def _download(self, row: ChangeSegment) -> None:
         folder = self._folder(row)
-        chunks = self._files.read_segment(row.cluster_uuid, row.name)
-        row.size, activity = folder.receive(row.segment, chunks)
+        read = partial(self._files.read_segment, row.cluster_uuid, row.name)
+        row.size, activity = retry_if_damaged(
+            lambda: folder.receive(row.segment, read())
+        )
         row.activity = activity.as_json()
 
     def _folder(self, row: ChangeSegment) -> ChangeLogFolder:

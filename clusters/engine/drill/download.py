@@ -12,7 +12,7 @@ from django.utils import timezone
 
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.backups.checksum import ChecksumError, verify_checksum
-from clusters.backups.destination_errors import MISSING
+from clusters.backups.destination_errors import MISSING, retry_if_damaged
 from clusters.backups.downloads import Observer, download_file, download_snapshot
 from clusters.core.backups.change_log import Segment
 from clusters.core.backups.drill import DRILL, GAP, FaultyFile, FileFault
@@ -171,8 +171,11 @@ class _Download:
                 self._check_time()
 
     def _fetch_segment(self, segment: Segment) -> int:
-        chunks = self._files.read_segment(str(self._cluster.pk), segment.name)
-        return self._log.receive(segment, self._work.paced(chunks))[0]
+        def receive() -> int:
+            chunks = self._files.read_segment(str(self._cluster.pk), segment.name)
+            return self._log.receive(segment, self._work.paced(chunks))[0]
+
+        return retry_if_damaged(receive)
 
     def _collect(self, segment: Segment, call: Future[int]) -> None:
         try:
