@@ -89,8 +89,9 @@ def _copy_damaged_error(copy: PlaceCopy) -> ConflictError:
         ),
         code="copy_damaged",
         advice=say(
-            "Use another snapshot. If the panel chose this one, try again: it now "
-            "prefers any other. If you can put an intact file back there, choose "
-            "Fetch on the Backups tab or run `etcdpanel snapshot download` afterwards."
+            "To have the copy read again, choose Fetch on the Backups tab or run "
+            "`etcdpanel snapshot download`. If that fails too, put an intact file back "
+            "there or use another snapshot. If the panel chose this one, it now "
+            "prefers any other."
         ),
     )

@@ -20,6 +20,7 @@ from clusters.core.backups.key_file import KEY_FILE, KeyFiles
 from clusters.core.errors import BackendError, SpecError, field_problem
 from clusters.core.text import Text, say
 from clusters.models import Place
+from clusters.models.damaged_copies import load_damaged_copies
 from clusters.models.key_files import load_key_files, store_found_key_file
 from clusters.queries.backups.destination_repair import destination_repair
 from clusters.queries.backups.destinations import find_destination
@@ -30,10 +31,10 @@ from clusters.queries.backups.destinations import find_destination
 def repair_destination(
     actor: Actor, name: str, *, passphrase: str = "", new_key_file: bool = False
 ) -> tuple[str, ...]:
-    """Queue the faulty files for the sync; return their paths.
+    """Queue the faulty files for the sync; return the paths of those to replace.
 
-    The passphrase selects the key file to keep, or encrypts a new one. It is not
-    stored.
+    Copies without an original are read again. The passphrase selects the key file to
+    keep, or encrypts a new one. It is not stored.
     """
     place, found = find_destination(name), destination_repair(name)
     is_approved = place.approved_for_keys or place.approved_for_archives
@@ -49,12 +50,13 @@ def repair_destination(
         advice = advise_passphrase(load_key_files(place), place.name)
         raise _passphrase_error("passphrase_missing", advice)
     paths = {*found.files, KEY_FILE} if key_file else set(found.files)
+    lost = {one.path for one in load_damaged_copies([place]) if one.is_lost}
     with transaction.atomic():
         rows = Place.objects.filter(pk=place.pk)
         for row in rows.select_for_update():
             if key_file:
                 _store_key_file(row, key_file)
-            queued = paths.union(row.files_to_repair or ())
+            queued = paths.union(lost, row.files_to_repair or ())
             rows.update(files_to_repair=sorted(queued) or None)
         for copies in (place.copies, place.segment_copies):
             copies.exclude(refused_at=None).update(refused_at=None)

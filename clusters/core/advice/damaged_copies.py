@@ -70,17 +70,18 @@ def judge_damaged_copies(copies: Sequence[DamagedCopy]) -> Finding:
 def _choose_remedy(copies: Sequence[DamagedCopy]) -> Remedy:
     text = say("Wait for the copy. If it does not arrive, check the panel's worker.")
     commands: tuple[str, ...] = ("etcdpanel destination list",)
-    if lost := [one.snapshot[:8] for one in copies if one.is_lost and one.snapshot]:
+    repair = (f"etcdpanel destination repair {copies[0].destination}",)
+    if any(one.is_lost and one.snapshot for one in copies):
         text = say(
-            "Put the files back if you can. Otherwise take a new snapshot, and delete "
-            "the lost ones."
+            "Put the files back if you can. Then repair the destination: that reads "
+            "them again, and names the next steps if they are lost."
         )
-        commands = tuple(f"etcdpanel snapshot delete {one}" for one in lost)
+        commands = repair
     elif any(one.obstacle is Obstacle.REFUSED for one in copies):
         text = say(
             "Check that the destination allows overwriting, and copy the files again."
         )
-        commands = (f"etcdpanel destination repair {copies[0].destination}",)
+        commands = repair
     elif copies[0].is_lost:
         text = say(
             "Later changes can be restored only from the next intact snapshot on. This "

@@ -1,11 +1,13 @@
 """The part of a sync that copies faulty files again.
 
-Each file is replaced in one write, and nothing is deleted.
+Each file is replaced in one write, and nothing is deleted. A copy without an original
+is read again instead.
 """
 
 import logging
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
+from functools import partial
 
 from django.db import transaction
 from django.db.models import QuerySet
@@ -13,6 +15,7 @@ from django.utils import timezone
 
 from clusters.backups.change_log import DamagedSegmentError
 from clusters.backups.checksum import ChecksumError, verify_checksum
+from clusters.backups.destination_errors import is_damage
 from clusters.backups.panel_archive import read_chunks
 from clusters.backups.repairable_destination import RepairableDestination
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
@@ -183,15 +186,17 @@ class CopyRepair:
 
     def _repair_segment(self, cluster_uuid: str, path: str) -> None:
         name = path.rpartition("/")[2].removesuffix(".age")
-        row = ChangeSegment.intact(cluster_uuid).here().filter(name=name).first()
-        if row is None:
+        rows = ChangeSegment.objects.filter(cluster_uuid=cluster_uuid, deleted_at=None)
+        if (row := rows.filter(name=name).first()) is None:
             return
+        copier = SegmentCopier(self._place, self._files, self._folder.root)
         try:
-            size = SegmentCopier(self._place, self._files, self._folder.root).upload(
-                row
-            )
+            size = copier.upload(row) if is_here(row) else None
         except DamagedSegmentError:
             discard_damaged(cluster_uuid, row.segment)
+            size = None
+        if size is None:
+            self._read_again(row, path, partial(copier.fetch, row))
             return
         for copy in row.copies.filter(place=self._place):
             copy.record_replacement(size)
@@ -208,6 +213,26 @@ class CopyRepair:
             for copy in row.copies.filter(place=self._place):
                 copy.record_replacement(size)
             log.warning("%s at %s was replaced", path, self._place)
+        else:
+            manifest = Manifest.from_json(row.manifest)
+            read = partial(read_back, self._files, manifest, self._pace)
+            self._read_again(row, path, read)
+
+    def _read_again(
+        self, row: Snapshot | ChangeSegment, path: str, read: Callable[[], None]
+    ) -> None:
+        """Use a damaged copy again if it can be read: it may be the last one."""
+        for copy in row.copies.filter(place=self._place):
+            if copy.is_usable:
+                continue
+            try:
+                read()
+            except BackendError as error:
+                if not is_damage(error):
+                    raise
+            else:
+                copy.record_replacement(self._files.stat(path)[0])
+                log.warning("%s at %s is intact", path, self._place)
 
     def _repair_manifest(self, row: Snapshot) -> None:
         if is_manifest_intact(self._files.manifest(row.key), row):

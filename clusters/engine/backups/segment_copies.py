@@ -141,8 +141,7 @@ class SegmentCopier:
         rows = list(pending_segment_downloads(self._destination)[:_BATCH])
         failures = self._transfer(self._download, rows)
         for row in (row for row in rows if row not in failures):
-            fields = {"size": row.size, "activity": row.activity}
-            ChangeSegment.add(row.cluster_uuid, row.segment, **fields)
+            _record_download(row)
         for row, error in failures.items():
             if not is_damage(error):
                 raise error
@@ -155,6 +154,11 @@ class SegmentCopier:
                 copy.update(is_damaged=True)
                 record_if_lost(row)
         return bool(rows)
+
+    def fetch(self, row: ChangeSegment) -> None:
+        """Download a segment, also if its copy is marked as damaged."""
+        self._download(row)
+        _record_download(row)
 
     def _transfer(
         self,
@@ -208,3 +212,8 @@ class SegmentCopier:
 
     def _forget(self, ids: Sequence[int]) -> None:
         self._destination.segments.remove(*ids)
+
+
+def _record_download(row: ChangeSegment) -> None:
+    fields = {"size": row.size, "activity": row.activity, "is_damaged": False}
+    ChangeSegment.add(row.cluster_uuid, row.segment, **fields)

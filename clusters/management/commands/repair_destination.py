@@ -2,6 +2,7 @@
 
 from argparse import Namespace
 from dataclasses import asdict
+from itertools import filterfalse
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -53,6 +54,7 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
+        suspects = destination_repair(args.name).lost
         paths = repair_destination(
             self.actor,
             args.name,
@@ -67,7 +69,9 @@ class Command(PanelCommand):
         if args.json:
             self.print_json(asdict(repair))
         elif not failure:
-            self._print_result(args.name, paths, repair, set(row.faulty_files))
+            self._print_result(
+                args.name, paths, suspects, repair, set(row.faulty_files)
+            )
         if failure:
             self.print_error(failure)
         is_open = failure or list_next_commands(repair.lost)
@@ -77,6 +81,7 @@ class Command(PanelCommand):
         self,
         place: str,
         paths: tuple[str, ...],
+        suspects: tuple[str, ...],
         repair: DestinationRepair,
         faulty: set[str],
     ) -> None:
@@ -86,7 +91,10 @@ class Command(PanelCommand):
         files = {*repair.files, *paths} - {*repair.lost, KEY_FILE}
         files |= {KEY_FILE}.intersection(repair.files)
         obsolete = set(filter(is_obsolete, files))
+        cleared = set(suspects) - {*repair.lost, *files}
+        intact = set(filterfalse(is_obsolete, cleared))
         groups = {
+            _("Read again, and found intact:"): intact,
             done: files - obsolete - faulty,
             _("Waiting for an original from another destination:"): files & faulty,
             skipped: obsolete,
@@ -105,7 +113,7 @@ class Command(PanelCommand):
             self.print_line(_("Next step: %s") % command)
         for note in (notes := list_unusable_data(place)):
             self.print_line(note)
-        if not (paths or repair.lost or repair.unreadable or notes):
+        if not (paths or intact or repair.lost or repair.unreadable or notes):
             self.print_line(_("No file here is known to be missing or damaged."))
 
 

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from django.db.models import QuerySet
 from django.db.models.functions import Now
 
+from clusters.core.backups.drill import FaultyFile, FileFault
 from clusters.core.backups.faulty_files import is_repairable
 from clusters.core.backups.key_file import (
     KEY_FILE,
@@ -49,7 +50,8 @@ def destination_repair(name: str) -> DestinationRepair:
     files |= {one.path for one in damaged if not one.is_lost}
     if place.code == KEY_FILE_DIFFERS:
         files.add(KEY_FILE)
-    lost = {one.path for one in damaged if one.is_lost} | {f.name for f in faulty}
+    lost = {one.path for one in damaged if one.is_lost}
+    lost |= {file.name for file in faulty if not _is_intact_again(place, file)}
     needs_passphrase = False
     with suppress(DecryptionError):  # the destination's status reports it
         needs_passphrase = KEY_FILE in files and load_key_files(place).needs_passphrase
@@ -84,10 +86,15 @@ def list_next_commands(lost: Collection[str]) -> list[str]:
     rows = Cluster.objects.order_by("name").values_list("pk", "name")
     keys = [path.removesuffix(".age").removesuffix(".db") for path in lost]
     snapshots = Snapshot.objects.lost().filter(key__in=keys, deleted_at=None)
-    return [
-        *(f"etcdpanel snapshot save {name}" for pk, name in rows if str(pk) in owners),
-        *(f"etcdpanel snapshot delete {str(row.pk)[:8]}" for row in snapshots),
+    commands = [
+        f"etcdpanel snapshot save {name}" for pk, name in rows if str(pk) in owners
     ]
+    for row in snapshots:
+        prefix = str(row.pk)[:8]
+        if row.copies.count() > 1:  # a repair reads only its own destination's copy
+            commands.append(f"etcdpanel snapshot download {prefix} {prefix}.db")
+        commands.append(f"etcdpanel snapshot delete {prefix}")
+    return commands
 
 
 def _has_later_backup(path: str) -> bool:
@@ -105,6 +112,15 @@ def is_obsolete(path: str) -> bool:
     """Return whether the file's snapshot or segment was deleted or merged."""
     rows = _select_rows(path)
     return rows is not None and not rows.exists()
+
+
+def _is_intact_again(place: Place, file: FaultyFile) -> bool:
+    """Return whether a copy that a drill marked as damaged has been read since."""
+    rows = _select_rows(file.name)
+    if rows is None or file.fault != FileFault.DAMAGED:
+        return False
+    copies = (copy for row in rows for copy in row.copies.filter(place=place))
+    return any(copy.is_usable for copy in copies)
 
 
 def _is_original_lost(path: str) -> bool:

@@ -38,6 +38,10 @@ from clusters.models import (
 from clusters.models.change_log import load_window
 from clusters.queries.advice.backups import load_backups, load_offsite
 from clusters.queries.advisory import collect_advisory
+from clusters.queries.backups.destination_repair import (
+    destination_repair,
+    list_next_commands,
+)
 from clusters.queries.backups.restore_preview import preview_restore
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.lookup import find_snapshot
@@ -275,6 +279,7 @@ class Story(StoryPanel):
             self.repair()
         if "destination repair" in advice:
             self.repair()
+            advice += " ".join(list_next_commands(destination_repair("vault").lost))
         for prefix in re.findall(r"snapshot delete (\w+)", advice):
             actions.delete_snapshot(
                 ACTOR, find_snapshot(prefix), accept=["base_snapshot"]

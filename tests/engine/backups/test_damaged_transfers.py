@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from clusters import actions
+from clusters import actions, queries
 from clusters.actions.backups.destinations import approve_archives
 from clusters.actions.backups.drill import start_drill
 from clusters.backups import destination
@@ -17,11 +17,18 @@ from clusters.engine.backups.copy_index import CopyIndex
 from clusters.engine.backups.copy_inspection import open_read_only
 from clusters.engine.backups.interruption import Interrupter
 from clusters.models import ChangeSegment, Place, PlaceCopy, Snapshot
+from clusters.queries.backups.destination_repair import (
+    destination_repair,
+    list_next_commands,
+)
+from clusters.queries.backups.restore_validation import lost_problems
 from tests.engine.backups import test_faulty_copies as faults
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
+from tests.key_files import flip_byte
 
 vault, passphrase = faults.vault, faults.passphrase
+manage, run_repair = faults.manage, faults.run_repair
 
 
 def flip(content):
@@ -130,3 +137,48 @@ def test_a_listing_reads_a_damaged_header_again(vault, monkeypatch):
     files, row = open_read_only(Place.objects.get()), Snapshot.objects.get()
     monkeypatch.setattr(SnapshotDestination, "_read_start", spoil)
     assert files.is_complete(files.data_path(row.key), row.size, 0)
+
+
+@pytest.mark.parametrize("reader", ["fetch", "drill"])
+def test_a_repair_reads_the_last_copy_again(vault, run_repair, admin_client, reader):
+    flip_byte(file := max(vault.glob(faults.SNAPSHOT)))
+    faults.drop_original()
+    fetch() if reader == "fetch" else faults.drill()
+    (problem,) = lost_problems(Snapshot.objects.get())
+    assert "etcdpanel snapshot download" in str(problem.text)
+    warnings = str(queries.cluster_page("a").warnings)
+    assert "destination repair vault" in warnings
+    assert "snapshot delete" not in warnings
+    assert "before you delete" in admin_client.get("/destinations/vault/repair/").text
+    assert "snapshot delete" in run_repair().out
+
+    flip_byte(file)
+    done = run_repair()
+
+    assert done.code == 0
+    assert done.out == f"Read again, and found intact:\n  {file.relative_to(vault)}\n"
+    assert Snapshot.objects.fetchable().exists()
+
+
+def test_a_repair_reads_the_copy_again_if_it_finds_the_original_damaged(vault):
+    PlaceCopy.objects.update(is_damaged=True)
+    faults.damage_original()
+    assert (faults.repair(), destination_repair("vault").lost) == ("", ())
+    assert Snapshot.objects.here().exists()
+
+
+@pytest.mark.parametrize("is_given_up", [False, True])
+def test_a_repair_reads_a_lost_segment_again(segment, is_given_up):
+    segment.copies.update(is_damaged=True)
+    ChangeSegment.objects.filter(pk=segment.pk).update(is_damaged=is_given_up)
+    assert destination_repair("vault").lost
+    assert (faults.repair(), destination_repair("vault").lost) == ("", ())
+    assert segment in ChangeSegment.objects.here()
+
+
+def test_the_copies_at_other_destinations_are_read_before_a_deletion(vault):
+    faults.drop_original()
+    Snapshot.objects.get().copies.create(place=Place.objects.create(name="other"))
+    PlaceCopy.objects.update(is_damaged=True)
+    commands = list_next_commands(destination_repair("vault").lost)
+    assert [one.split()[2] for one in commands] == ["save", "download", "delete"]
