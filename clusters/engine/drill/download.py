@@ -112,8 +112,12 @@ class _Download:
 
     def run(self) -> bool:
         work = self._work
-        if not work.progress.source:
+        if work.progress.source:
+            work.count_unsaved_download()
+        else:
             self._select()
+        work.pace()
+        work.save()  # after a crash, the next worker continues with the same files
         with hashing_cluster(work, self._cluster):
             with work.timing():
                 self._fetch_segments()  # first, because a merge soon deletes them
@@ -127,7 +131,7 @@ class _Download:
 
     def _select(self) -> None:
         work = self._work
-        if not work.progress.listings:  # a killed worker's downloads were not timed
+        if not work.progress.listings:  # downloads without saved progress are untimed
             shutil.rmtree(self._log.path.parent, ignore_errors=True)
         work.progress.listings += 1
         found = self._inspector.inspect()

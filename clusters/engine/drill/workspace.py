@@ -115,6 +115,21 @@ class Workspace:
         if self._timed_since is not None:
             self._timed_since = time.monotonic()
 
+    def count_unsaved_download(self) -> None:
+        """Add the time and the bytes that a killed worker's files show."""
+        with translate_os_errors(self.folder.root):
+            saved_at = self._path.stat().st_mtime
+            files = [
+                file.stat()
+                for file in self.folder.root.rglob("*")
+                # The decrypted part has the same data as the downloaded one.
+                if file.is_file() and not file.name.endswith((".json", ".db.part"))
+            ]
+        written_at = max((one.st_mtime for one in files), default=saved_at)
+        self.progress.seconds += max(written_at - saved_at, 0)
+        size = sum(one.st_size for one in files)
+        self.update_report(downloaded_bytes=max(self.report.downloaded_bytes, size))
+
     def require_space(self, size: int) -> None:
         self.pace()
         needed, free = size + DISK_NEEDED, self.folder.free()

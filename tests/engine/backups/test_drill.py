@@ -1,6 +1,7 @@
 """A recovery drill's faults, its cleanup, and its place among other operations."""
 
 import hashlib
+import os
 import socket
 import sys
 import threading
@@ -443,6 +444,34 @@ def test_the_recovery_time_omits_what_a_slice_decrypts_again(
         destination.SnapshotDestination, "decrypt", take_a_second_per_byte
     )
     assert drill().recovery_seconds <= Snapshot.objects.get().size < clock.monotonic()
+
+
+def test_a_killed_download_is_continued_and_counted(nas, drill, home, monkeypatch):
+    read, offsets = destination.SnapshotDestination.read_file, []
+    size = Snapshot.objects.get().size
+
+    def die_halfway(files, key, offset):
+        offsets.append(offset)
+        content = b"".join(read(files, key, offset))
+        if len(offsets) == 1:
+            yield content[: size // 2]
+            sys.exit()
+        yield content
+
+    monkeypatch.setattr(destination.SnapshotDestination, "read_file", die_halfway)
+    operation = start_drill(ACTOR, "a")
+    with pytest.raises(SystemExit):
+        drill(operation)
+    # The download ran for 1,000 s, and then the worker was down for 9,000 s.
+    for pattern, age in (("progress.json", 10_000), ("*/*.part", 9_000)):
+        for file in home.glob(f".drill*/{pattern}"):
+            os.utime(file, (0, file.stat().st_mtime - age))
+    Operation.objects.filter(pk=operation.pk).update(lease_until=None)
+
+    report = drill(operation)
+
+    assert (offsets, report.downloaded_bytes) == ([0, size // 2], size)
+    assert report.recovery_seconds == pytest.approx(1_000, rel=0.5)
 
 
 def test_a_slice_leaves_most_of_a_task_to_the_steps_after_it():
