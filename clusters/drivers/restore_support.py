@@ -45,7 +45,7 @@ def restore_failed_error(lines: Iterable[str]) -> BackendError:
 
 
 def restore_stopped_error() -> Unavailable:
-    return Unavailable(say("The restore was stopped."), code="restore_stopped")
+    return Unavailable(say("The step was stopped."), code="restore_stopped")
 
 
 def verification_failed_error() -> BackendError:

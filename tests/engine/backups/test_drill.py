@@ -499,6 +499,13 @@ def test_a_drill_stops_while_a_call_hangs(nas, drill, home, monkeypatch, is_pree
     released.set()
     threads[0].join()
     assert not list(home.glob(".drill*"))
+    logged = str(list(operation.events.values()))
+    assert ("The step was stopped" in logged, "The restore" in logged) == (True, False)
+
+
+def test_each_step_has_its_own_cause(nas, drill):
+    drill(operation := start_drill(ACTOR, "a"))
+    assert len({str(one.to_step().cause) for one in operation.steps.all()}) == 4
 
 
 def test_the_sweep_removes_what_a_killed_and_preempted_drill_left(
