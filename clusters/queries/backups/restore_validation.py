@@ -44,9 +44,10 @@ def snapshot_cluster(row: Snapshot) -> Cluster:
 def lost_problems(row: Snapshot) -> Iterator[Problem]:
     if find_lost_keys([row]):
         text = say(
-            "No intact file of snapshot {id} is left. If a destination has a copy, have "
-            "it read again: choose Fetch on the Backups tab or run `etcdpanel snapshot "
-            "download`. Otherwise upload an intact file, or choose other data.",
+            "No intact file of snapshot {id} is left. If a destination has a copy, "
+            "have it read again: choose Fetch on the Backups tab or run "
+            "`etcdpanel snapshot download`. Otherwise upload an intact file, or choose "
+            "other data.",
             id=str(row.pk)[:8],
         )
         yield Problem(field="snapshot", code="snapshot_damaged", text=text)

@@ -5,18 +5,20 @@ from dataclasses import replace
 
 import pytest
 
-from clusters import actions, queries
+from clusters import actions
 from clusters.actions.backups.destinations import approve_archives
 from clusters.actions.backups.drill import start_drill
 from clusters.backups import destination
 from clusters.backups.change_log import ChangeLogFolder, pack_records
 from clusters.backups.destination import SnapshotDestination
 from clusters.backups.folder import SnapshotFolder
+from clusters.core.advice.damaged_copies import judge_damaged_copies
 from clusters.engine import wiring
 from clusters.engine.backups.copy_index import CopyIndex
 from clusters.engine.backups.copy_inspection import open_read_only
 from clusters.engine.backups.interruption import Interrupter
 from clusters.models import ChangeSegment, Place, PlaceCopy, Snapshot
+from clusters.models.damaged_copies import load_damaged_copies
 from clusters.queries.backups.destination_repair import (
     destination_repair,
     list_next_commands,
@@ -146,9 +148,8 @@ def test_a_repair_reads_the_last_copy_again(vault, run_repair, admin_client, rea
     fetch() if reader == "fetch" else faults.drill()
     (problem,) = lost_problems(Snapshot.objects.get())
     assert "etcdpanel snapshot download" in str(problem.text)
-    warnings = str(queries.cluster_page("a").warnings)
-    assert "destination repair vault" in warnings
-    assert "snapshot delete" not in warnings
+    (remedy,) = judge_damaged_copies(load_damaged_copies(Place.objects.all())).remedies
+    assert remedy.commands == ("etcdpanel destination repair vault",)
     assert "before you delete" in admin_client.get("/destinations/vault/repair/").text
     assert "snapshot delete" in run_repair().out
 
@@ -157,7 +158,7 @@ def test_a_repair_reads_the_last_copy_again(vault, run_repair, admin_client, rea
 
     assert done.code == 0
     assert done.out == f"Read again, and found intact:\n  {file.relative_to(vault)}\n"
-    assert Snapshot.objects.fetchable().exists()
+    assert Snapshot.objects.restorable().exists()
 
 
 def test_a_repair_reads_the_copy_again_if_it_finds_the_original_damaged(vault):
@@ -178,7 +179,7 @@ def test_a_repair_reads_a_lost_segment_again(segment, is_given_up):
 
 def test_the_copies_at_other_destinations_are_read_before_a_deletion(vault):
     faults.drop_original()
-    Snapshot.objects.get().copies.create(place=Place.objects.create(name="other"))
+    Snapshot.objects.get().copies.create(place=Place.objects.create(name="b", where={}))
     PlaceCopy.objects.update(is_damaged=True)
     commands = list_next_commands(destination_repair("vault").lost)
     assert [one.split()[2] for one in commands] == ["save", "download", "delete"]
