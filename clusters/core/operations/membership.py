@@ -109,6 +109,15 @@ _OTHER_MEMBER_STEPS = frozenset(
 )
 _JOINING = (StepKind.RESTART_STALLED_LEARNER, StepKind.PROMOTE_MEMBER)
 _TAKING_DOWN = (Milestone.STOPPED, Milestone.LEFT)
+# The steps that these milestones of a rollback undo.
+_UNDOES: Mapping[Milestone, tuple[StepKind, ...]] = {
+    Milestone.STOPPED: (
+        *(StepKind.START_MEMBER, StepKind.START_PROXY),
+        *(StepKind.STOP_MEMBER, StepKind.REMOVE_MEMBER),  # it ran before
+    ),
+    Milestone.LEFT: (StepKind.JOIN_CLUSTER,),
+    Milestone.DATA_REMOVED: (StepKind.CREATE_VOLUME, StepKind.RESTORE_DATA),
+}
 _OPEN = {"queued": MilestoneState.PENDING, "running": MilestoneState.WAITING}
 
 
@@ -137,7 +146,7 @@ def derive_membership(
             MemberProgress(
                 name=name,
                 milestones=_find_milestones(name, forward, table),
-                rollback=_find_milestones(name, backward, table),
+                rollback=_keep_undone(_find_milestones(name, backward, table), forward),
                 is_leader=name == leader,
                 version=versions.get(name, ""),
                 why=why,
@@ -186,6 +195,20 @@ def _find_milestones(
             found.setdefault(Milestone.JOINED, _get_state(name, step))
     return {
         milestone: found[milestone] for milestone in Milestone if milestone in found
+    }
+
+
+def _keep_undone(rollback: Milestones, forward: Sequence[StepStatus]) -> Milestones:
+    """Leave out what a rollback reached only because there was nothing to undo."""
+
+    def was_never_begun(milestone: Milestone) -> bool:
+        steps = [step for step in forward if step.kind in _UNDOES.get(milestone, ())]
+        return bool(steps) and not any(step.started_at for step in steps)
+
+    return {
+        milestone: state
+        for milestone, state in rollback.items()
+        if state != MilestoneState.REACHED or not was_never_begun(milestone)
     }
 
 

@@ -7,6 +7,7 @@ import pytest
 from clusters import actions, queries
 from clusters.core.request import DiscoveryRequest
 from clusters.drivers.memory import MemoryDriver
+from clusters.engine import failpoints
 from clusters.engine.operations import dispatch
 from clusters.engine.steps import stuck_members
 from clusters.models import Operation, StepRecord
@@ -184,6 +185,28 @@ def test_resize_shows_the_new_members_beside_the_others(cluster, change):
         "etcd5": new,
     }
     assert len(leaders(done)) == 1
+
+
+@pytest.mark.parametrize(
+    ("step", "expected"),
+    [
+        ("join_cluster", reached("left", "data_removed")),
+        ("start_member", reached("stopped", "left", "data_removed")),
+    ],
+)
+def test_cancelled_resize_reports_only_what_its_rollback_undid(
+    cluster, change, monkeypatch, step, expected
+):
+    def cancel(_):
+        actions.cancel_operation(ACTOR, Operation.objects.first().pk)
+
+    monkeypatch.setitem(failpoints.MODES, "cancel", cancel)
+    monkeypatch.setitem(failpoints._ARMED, f"{step}.after_record", "cancel")
+    done = change("resize", size=5)
+    begun, untouched = done.membership[3:]
+    assert (done.state, begun.rollback) == ("cancelled", expected)
+    assert untouched.milestones["started"] == "not_checked"
+    assert (untouched.rollback, untouched.notes) == ({}, ())
 
 
 def test_removed_member_has_left_and_does_not_lead(cluster, change):
