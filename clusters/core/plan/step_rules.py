@@ -402,7 +402,7 @@ STEPS: dict[str, StepRules] = {
         STORAGE,
         needs=_of_target(StepKind.REMOVE_MEMBER),
     ),
-    StepKind.REMOVE_OLD_DATA: StepRules(say("Remove the old data {name}"), STORAGE),
+    StepKind.REMOVE_OLD_DATA: StepRules(say("Remove the volume {name}"), STORAGE),
     # Members that lose their name server first are delayed by their engine.
     StepKind.REMOVE_DNS: StepRules(
         say("Remove the name server {name}"),

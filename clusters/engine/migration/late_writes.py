@@ -13,9 +13,10 @@ from clusters.core.errors import NotFoundError, PanelError
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.encoding import NUL
 from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
-from clusters.core.migration.late_writes import Compared, RecordedWrite
+from clusters.core.migration.late_writes import Compared, RecordedWrite, SourceCheck
 from clusters.core.text import say
 from clusters.engine import shutdown, wiring
+from clusters.engine.analysis.calls import call_all
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.keyspace.requests import refusals_as_conflicts
@@ -51,7 +52,7 @@ def record_late_writes() -> None:
             break
         for row in ClusterMigration.objects.filter(pk=pk).select_related("source"):
             with isolate_errors(row):
-                _check(row)
+                check_late_writes(row)
 
 
 @compiled_once
@@ -82,19 +83,25 @@ def _went_back(facts: Any) -> bool:
     return facts is not None and RevisionWatermark.from_facts(facts).went_back
 
 
-def _check(row: ClusterMigration) -> None:
+def check_late_writes(row: ClusterMigration, seconds: float | None = None) -> bool:
+    """Record the source's new writes; False if it was not read, or not in `seconds`."""
     from clusters.etcd.late_writes import check_source
 
     store_resets(row)
     if row.source is None or row.is_source_reset:
-        return
+        return False
     revision = get_checked_revision(row)
+
+    def read() -> SourceCheck:
+        with connect(b"") as session:
+            return check_source(session, revision, row.late_writes)
+
     try:
-        with prepare_session(row.source)(b"") as session:
-            check = check_source(session, revision, row.late_writes)
+        connect = prepare_session(row.source)
+        check = read() if seconds is None else call_all([read], seconds)[0]()
     except PanelError as error:  # the health check reports it
         log.debug("The writes to %s were not read: %s", row.source_name, error)
-        return
+        return False
     if check.revision < revision:
         store_source_reset(row)
     else:
@@ -102,6 +109,7 @@ def _check(row: ClusterMigration) -> None:
         row.refresh_from_db()
         with suppress(PanelError):  # the next run repeats it
             _compare_reopened(row)
+    return True
 
 
 def _compare_reopened(row: ClusterMigration) -> None:

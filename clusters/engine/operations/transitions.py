@@ -49,6 +49,10 @@ from clusters.engine.job import Backends
 from clusters.engine.keyspace.counts import count_after_operation
 from clusters.engine.operations import log_lines
 from clusters.engine.operations.client_advice import advise_clients, find_cloned
+from clusters.engine.operations.cut_over_report import (
+    describe_cut_over,
+    describe_unchanged_target,
+)
 from clusters.engine.operations.definition import (
     discard_new_members,
     discard_unused_authorities,
@@ -284,14 +288,17 @@ def _build_end_entry(
             or describe_stop_or_start(row)
             or _describe_clone(row)
             or describe_delete(row)
+            or describe_cut_over(row)
             or row.rules.success
             or _describe_key_restore(row)
             or summarize_repair(row)
         )
-        changes = {"explanation": reason.as_json(), **_summarize_import(row)}
+        changes = _summarize_import(row)
     else:  # after a rollback: keep its cause
         reason, changes = Text.from_json(row.explanation), {}
 
+    reason = join_sentences(reason, describe_unchanged_target(row, state))
+    changes["explanation"] = reason.as_json()
     if state != OperationState.SUCCEEDED:
         code, advice = (changes.get(n, getattr(row, n)) for n in ("code", "advice"))
         changes["advice"] = join_sentences(

@@ -12,6 +12,7 @@ from clusters.core.text import Text, say
 from clusters.engine.job import Job
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.migration import comparison
+from clusters.engine.migration.late_writes import check_late_writes
 from clusters.engine.preflight.ports import port_in_use_finding
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.restore_state import read_result
@@ -20,6 +21,9 @@ from clusters.models import Cluster, ClusterMigration, StepRecord
 
 # For which a cut-over first watches the source.
 WATCH_SECONDS = 3.0
+# For the last read of the source, whose machines may be off by then.
+LAST_READ_SECONDS = 2.0
+IS_SOURCE_READ = "is_source_read"
 
 
 def check_target(job: Job) -> None:
@@ -55,7 +59,10 @@ def _count_keys(target: Cluster) -> int:
 
 
 class ProveCopy(StepHandler):
-    """Compare the target's first revision with the source's last; clients may write."""
+    """Compare the target's first revision with the source's last; clients may write.
+
+    Then record the late writes so far, which the operation's result reports.
+    """
 
     def evaluate(self, job: Job, observed: None) -> Outcome:
         row = ClusterMigration.objects.get(operation__pk=job.operation)
@@ -86,7 +93,8 @@ class ProveCopy(StepHandler):
             "equal: keys {keys}, leases {leases}, users {users}, roles {roles}",
             **asdict(proof),
         )
-        return Done(message=text, result=asdict(proof))
+        is_read = check_late_writes(row, LAST_READ_SECONDS)
+        return Done(message=text, result={**asdict(proof), IS_SOURCE_READ: is_read})
 
 
 def _users_changed_error(name: str) -> BackendError:

@@ -104,6 +104,9 @@ class RemoveOldData(RemoveVolume):
             return _wait_or_keep(job, is_read_due=is_due) if is_disabled else None
         if not job.spec.on(job.step.host) and _CLEANED not in job.scratch:
             return None  # an instance or a network may be left without the volume
+        if observed is None and job.skips is not None:  # the rollback of a restore
+            text = say("the restored copy is discarded; no client has used it")
+            return Done(message=text, result=GONE)
         return super().evaluate(job, observed)
 
     def apply(self, job: Job, observed: ObservedObject | None) -> None:

@@ -94,7 +94,7 @@ def test_an_unchanged_source_is_not_contacted(
     row, monkeypatch, django_assert_num_queries
 ):
     checked = []
-    monkeypatch.setattr(late_writes, "_check", checked.append)
+    monkeypatch.setattr(late_writes, "check_late_writes", checked.append)
     check(row.source, revision=10)
     with django_assert_num_queries(1):
         late_writes.record_late_writes()

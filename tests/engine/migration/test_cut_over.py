@@ -1,7 +1,9 @@
 """Rehearsals and cut-overs from a real etcd to members on a process host."""
 
 import itertools
+import re
 import shutil
+import signal
 import socket
 import threading
 from contextlib import closing, contextmanager, suppress
@@ -25,7 +27,7 @@ from clusters.core.migration.results import Proof
 from clusters.core.text import quote
 from clusters.engine import wiring
 from clusters.engine.health import full_check
-from clusters.engine.steps import migration_source, rehearsal
+from clusters.engine.steps import migration_source, migration_target, rehearsal
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from clusters.etcd.request_limits import probe_request_limits
 from clusters.models import (
@@ -41,6 +43,7 @@ from clusters.queries.backups.dry_runs import in_place_preview
 from clusters.queries.backups.undo import undo_problems
 from clusters.queries.migration.summary import summarize_migration
 from clusters.queries.operations.progress import operation_progress, operation_row
+from clusters.queries.texts import translate_stored
 from etcdpanel.home import ROOT
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
@@ -172,9 +175,53 @@ def test_a_client_that_returns_during_the_copy_fails_the_cut_over(move, change):
     move.at("recheck_source.before_intent", changes[change])
     code = "leases_renewed" if change == "lease" else "source_changing"
     assert move.cut_over() == ("failed", code)
+    assert "The target is unchanged." in move.explanation
     assert (move.target_state(), move.view.stage) == (before, "prepared")
     assert move.retry() == DONE
     assert move.keys() == move.keys("old")
+
+
+@pytest.mark.parametrize(
+    ("event", "result", "keys"),
+    [
+        ("nothing", r"has the source's data\. Clients can use it now\.$", []),
+        ("put", "revision 2.* Warning: .*: 1.* copy-late-writes shop", ["/late"]),
+        ("compaction", "revision 2.* Warning: .* migration show shop", ["/late"]),
+        ("stop", "revision 2.* not checked for later writes", []),
+        ("hang", "revision 2.* not checked for later writes", []),
+    ],
+)
+def test_the_result_tells_what_the_source_did_after_its_recheck(
+    move, monkeypatch, event, result, keys
+):
+    move.start_source()
+    move.connect()
+    (member,) = move.etcd.members
+
+    def put_and_compact():
+        for _ in range(3):
+            put(move.client, b"/late")
+        move.client.compact(5, physical=True)
+
+    events = {
+        "nothing": lambda: None,
+        "put": lambda: put(move.client, b"/late"),
+        "compaction": put_and_compact,
+        "stop": member.kill,
+        "hang": lambda: member.process.send_signal(signal.SIGSTOP),
+    }
+    if event != "hang":
+        monkeypatch.setattr(migration_target, "LAST_READ_SECONDS", 60)
+    move.at("remove_member.before_intent", events[event])
+    operation = move.request()
+    try:
+        assert move.run(operation) == DONE
+    finally:
+        member.kill()
+    assert re.search(result, operation_progress(operation.pk).explanation)
+    view = move.view
+    assert [write.key for write in view.late_writes] == keys
+    assert (view.stage, view.replaced_cluster) == ("finished", "")
 
 
 @pytest.mark.parametrize(
@@ -213,6 +260,12 @@ def test_a_watch_that_fails_after_the_restore_leaves_the_target_running(
         assert move.run(operation) == ending
     assert (move.target_state(), move.view.stage) == (before, "prepared")
     assert move.target_resources() == (processes, volumes)
+    log = [translate_stored(one.text) for one in operation.events.all()]
+    discarded = [line for line in log if "the restored copy is discarded" in line]
+    assert [line[:22] for line in discarded] == ["Remove the volume shop"] * size
+    assert not re.search("old data|data is gone", str(log))
+    for text in (log[-1], operation_progress(operation.pk).explanation):
+        assert text.endswith("The target is unchanged.") == (event != "cancel")
     assert move.retry() == DONE
     assert move.keys() == move.keys("old")
 
@@ -463,6 +516,7 @@ def test_a_failed_proof_is_retried_alone_and_an_undo_reopens_the_migration(
         patch.setattr("clusters.engine.steps.migration_target.read_pages", refuse)
         assert move.cut_over() == ("failed", "planted")
     assert move.view.stage == "switched"
+    assert "unchanged" not in move.explanation
     assert refusal(move.request) == "migration_finished"
     with move.session() as target:
         request = {"request_put": {"key": b"/app/config", "value": b"2"}}
