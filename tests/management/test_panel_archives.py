@@ -212,7 +212,7 @@ def test_failed_backup_keeps_the_earlier_file(
                 raise OSError(errno.ENOSPC, "No space left on device")
             return file.file.write(data)
 
-        file.write = write
+        file.write, file.writelines = write, lambda chunks: list(map(write, chunks))
         return file
 
     assert "not a panel archive" in run("backup_panel", passphrase_file).err
