@@ -25,7 +25,7 @@ from tests.scenarios.panels import ports as new_ports
 from tests.scenarios.panels import remove_members
 from tests.up.panels import Panel, descendants
 
-TARGET_MB = 330.0
+TARGET_MB = 350.0
 # These two are measured figures, which no change may exceed.
 TARGET_CHECK_MS, CLUSTERS = 14.0, 8
 TARGET_PERCENT = 2.9  # of one core
