@@ -23,5 +23,5 @@ def test_restarted_learner_becomes_a_voter_without_drift(site):
             if read_restart(site.submit("POST", path, body)).startswith("restarted"):
                 break
         else:
-            pytest.skip("no join stalled")
+            pytest.fail("no join stalled")
     assert site.client.await_check(name, is_healthy)["drift"] == []

@@ -120,7 +120,7 @@ def test_worker_killed_during_the_restart_loses_nothing(tmp_path):
                 if replace(driven, "a", "local", "etcd2").startswith("restarted"):
                     break
             else:
-                pytest.skip("no join stalled")
+                pytest.fail("no join stalled")
         assert not any((driven.folder / one).exists() for one in failpoints)
         for endpoint in writes.endpoints:
             assert not writes.missing(endpoint)
