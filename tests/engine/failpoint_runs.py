@@ -492,7 +492,7 @@ class FailpointRuns:
         calls = self.world.calls()[before:]
         operation.refresh_from_db()
         if mode == "raise":
-            self._check_errored(operation, calls)
+            self._check_errored(operation, calls, border)
         else:
             self._check_succeeded(operation, calls)
         self._check_always(operation)
@@ -648,7 +648,7 @@ class FailpointRuns:
         states = list(tokens.values_list("state", flat=True))
         assert states == (["used"] if self.kind in REGISTRY_STEPS else [])
 
-    def _check_errored(self, operation, calls):
+    def _check_errored(self, operation, calls, border):
         """Check that no call was repeated unexpectedly and that recovery worked.
 
         A failed create is removed by a delete; any other operation is finished by a
@@ -656,8 +656,13 @@ class FailpointRuns:
         """
         name = operation.cluster_name
         assert operation.state == "errored"
-        done = self._count(calls, name)
-        often = max((done - self._planned_repeats()).values(), default=1)
+        done, repeats = self._count(calls, name), self._planned_repeats()
+        is_created = border in {"after_call", "after_record"}
+        if self.kind == StepKind.CREATE_FOR_RAFT_SNAPSHOT and is_created:
+            # The repair recreates the member, because it has the temporary options.
+            verbs = ("remove_instance", "create_instance")
+            repeats.update((verb, "…-etcd1", "done") for verb in verbs)
+        often = max((done - repeats).values(), default=1)
         assert often == 1 or (often == 2 and self.kind in REPEATED_ON_RETRY), done
         is_there = operation.kind not in {"create", "delete"}
         assert self.things_of(name) == (self.things if is_there else [])
