@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import time
+import uuid
 from contextlib import closing
 from dataclasses import replace
 from datetime import timedelta
@@ -169,6 +170,26 @@ def test_a_segment_can_be_replaced_and_removed(where, size):
     destination.remove_segment("cluster", "segment")
     with pytest.raises(BackendError, match="no longer exists"):
         destination.read_segment("cluster", "segment")
+
+
+def test_a_log_folder_that_is_removed_during_a_listing_is_skipped(
+    tmp_path, monkeypatch
+):
+    where = (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
+    destination, iterdir = open_destination(where), Path.iterdir
+    kept, removed = str(uuid.uuid4()), str(uuid.uuid4())
+    for cluster in (kept, removed):
+        ChangeLogDestination(*where).save_segment(cluster, "segment", b"changes")
+    (folder,) = (tmp_path / removed).iterdir()
+
+    def remove_first(path):
+        if path == folder:
+            shutil.rmtree(folder)
+        return iterdir(path)
+
+    monkeypatch.setattr(Path, "iterdir", remove_first)
+    (path,) = destination.list_copies()
+    assert path.startswith(kept)
 
 
 def test_a_copy_that_fails_leaves_nothing(where):
