@@ -166,6 +166,7 @@ NO_RETRY_NEEDED = {
 # it takes its own snapshot first.
 REPEATED_ON_RETRY = {
     StepKind.RECORD_HAND_OVER,  # a retry replaces the record with a newer one
+    StepKind.STOP_MEMBER,  # see REPEATED_IF_INTERRUPTED
     # A retry of free_space defragments every member again.
     *(StepKind.DEFRAGMENT, StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES),
     StepKind.SAVE_RUNNING_DATA,
@@ -179,6 +180,12 @@ REPEATED_ON_RETRY = {
     StepKind.CREATE_FOR_RAFT_SNAPSHOT,
     StepKind.PREPARE_DOWNGRADE,
     StepKind.TAKE_OFFLINE_SNAPSHOT,
+}
+REPEATED_IF_INTERRUPTED = {
+    # etcd does not record a defragmentation.
+    StepKind.DEFRAGMENT: ["member_defragment"],
+    # The member may have exited by itself, and would then start at boot.
+    StepKind.STOP_MEMBER: ["stop_instance", "unset_restart_policy"],
 }
 OLD, NEWER, NEWEST = "3.4.45", "3.5.36", "3.6.17"
 VERSION_BY_STEP = {
@@ -631,13 +638,9 @@ class FailpointRuns:
     def _check_succeeded(self, operation, calls):
         name = operation.cluster_name
         done = self._count(calls, name)
-        if self.kind == StepKind.DEFRAGMENT:
-            # etcd does not record a defragmentation, so an interrupted one is repeated.
+        if verbs := REPEATED_IF_INTERRUPTED.get(self.kind):
             repeated = done - self.expected
-            assert [call[0] for call in repeated.elements()] in (
-                [],
-                ["member_defragment"],
-            )
+            assert [call[0] for call in repeated.elements()] in ([], verbs)
             done -= repeated
         assert done == self.expected, (done - self.expected, self.expected - done)
         assert (operation.state, operation.owner) == ("succeeded", "")
