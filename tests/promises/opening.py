@@ -43,8 +43,9 @@ class OpenedHome(TokenClient):
     ) -> None:
         super().__init__(panel, recorded["api_token"])
         self.recorded, self.receiver = recorded, receiver
+        stopped = recorded.get("stopped", {}).get("cluster")
         for name, cluster in recorded["clusters"].items():
-            if not cluster["hands_off"]:
+            if not cluster["hands_off"] and name != stopped:
                 self.await_check(name, is_healthy)
         # Tests share the home and change it, so they compare this with the recording.
         self.found = describe_home(self) | {

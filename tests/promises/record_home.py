@@ -41,6 +41,7 @@ from tests.promises.record_drills import record_metrics_urls, run_drill
 from tests.promises.record_epoch import record_epoch, restore_and_take_over
 from tests.promises.record_migrations import record_migrations
 from tests.promises.record_rollouts import finish_rollout, record_rollouts
+from tests.promises.record_stopped import REMOVED_DESTINATION, record_stopped
 from tests.promises.stored import RECORDINGS_DIR, parse_commit, write_recording
 from tests.scenarios.panels import PanelClient
 from tests.support.alerts.webhook_receiver import WebhookReceiver
@@ -85,6 +86,7 @@ def main(name: str) -> None:
 def _record(driven: PanelClient) -> dict[str, Any]:
     _fill(driven)
     restore_and_take_over(driven)
+    stopped = record_stopped(driven)
     finish_rollout(driven)
     change_log = record_change_log(driven)
     write_certificates(EXTERNAL / "pki")
@@ -110,6 +112,7 @@ def _record(driven: PanelClient) -> dict[str, Any]:
             "drills": drills,
             "metrics_urls": metrics_urls,
             "rollouts": rollouts,
+            "stopped": stopped,
             "epoch": record_epoch(driven),
             "access": access | {"audit": audit_entries(driven)},
             "recorded_at": datetime.now(UTC).isoformat(),
@@ -253,6 +256,7 @@ def _pack(name: str) -> None:
         "--sparse=always",
         RECORDED_PATH / "var",
         EXTERNAL,
+        REMOVED_DESTINATION,
         holed,
     )
     subprocess.run(copy, check=True)
@@ -266,6 +270,7 @@ def _pack(name: str) -> None:
                 f"--file={RECORDINGS_DIR / f'home-{name}.tar.xz'}",
             ),
             *(f"--directory={holed}", "var", "destination", "external"),
+            REMOVED_DESTINATION.name,
         ],
         check=True,
     )

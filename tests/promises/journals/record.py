@@ -9,6 +9,7 @@ from datetime import timedelta
 import pytest
 
 from clusters import actions, queries
+from clusters.actions.provisioning.hand_over import hand_over_cluster
 from clusters.engine import failpoints, sweep
 from clusters.engine.operations import dispatch
 from clusters.engine.operations.step_runner import StepRunner
@@ -28,6 +29,7 @@ CHANGE_FIELDS = {
     "start": {"member": "etcd3"},
     "lead": {"member": "etcd2"},
     "resize": {"size": 5},
+    "bind": {"bind_address": "127.0.0.2"},
     "configure": {"options": {"snapshot_count": 5000}},
 }
 # The change that must have succeeded before.
@@ -45,7 +47,7 @@ NEED_REAL_ETCD = {
 }
 CASES = [
     *(kind for kind in OperationKind.values if kind not in NEED_REAL_ETCD),
-    *("restore_as_new", "undo"),
+    *("restore_as_new", "undo", "hand_over", "clone"),
 ]
 
 
@@ -110,6 +112,13 @@ class Requests:
         self.done(self.change("stop"))
         return self.change("start")
 
+    def start_cluster(self):
+        self.done(self.change("stop_cluster"))
+        return self.change("start_cluster")
+
+    def hand_over(self):
+        return hand_over_cluster(ACTOR, "a", confirm="a", accept=["hand_over"])
+
     def clear_alarms(self):
         member = queries.cluster_page("a").members[2]
         self.world.raise_alarm("a-etcd1", int(member.id, 16))
@@ -130,6 +139,9 @@ class Requests:
 
     def restore_as_new(self):
         return actions.restore_as_new(ACTOR, self.taken(), "b")
+
+    def clone(self):
+        return actions.clone_cluster(ACTOR, "a", "b")
 
     def undo(self):
         self.done(self.restore())
