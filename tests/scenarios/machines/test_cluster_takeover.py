@@ -1,5 +1,7 @@
 """A new panel takes over a cluster with TLS, given only its hosts and a destination."""
 
+from operator import itemgetter
+
 import pytest
 
 from tests.scenarios.machines.observing import wait_for
@@ -34,10 +36,6 @@ def vault(site, tmp_path):
     site.client.ask("DELETE", "/destinations/vault/?confirm=vault")
 
 
-def copied_snapshots(vault):
-    return list(vault.glob("*/*.db.age"))
-
-
 def take_over(new, name, vault):
     """Take the cluster over, after a refusal for the lack of the destination."""
     path, body = f"/clusters/{name}/take-over/", {"confirm": name}
@@ -65,7 +63,12 @@ def test_a_new_panel_resizes_and_renews_the_cluster_of_a_lost_one(
     add_user(old, name, "app", prefix="key-")
     enable_auth(old, name)
     earlier = take_snapshot(old, name)
-    until(lambda: list(vault.glob("*/tls-keys.age")) and copied_snapshots(vault))
+    # The panel is shared, so the destination also gets the files of other clusters.
+    copied = until(
+        lambda: old.get(f"/snapshots/{earlier}/"), holds=itemgetter("places")
+    )
+    folder = vault / copied["cluster_uuid"]
+    until((folder / "tls-keys.age").exists)
     starts = [member["started_at"] for member in old.started(name)]
     serials = renewing.wait_confirmed(old, name)
 
@@ -74,7 +77,7 @@ def test_a_new_panel_resizes_and_renews_the_cluster_of_a_lost_one(
         try:
             take_over(new, name, vault)
             renewing.wait_confirmed(new.client, name, serials)
-            until(lambda: len(copied_snapshots(vault)) > 1)
+            until(lambda: len(list(folder.glob("*.db.age"))) > 1)
             new.wait_healthy(name)
             new.submit("POST", f"{base}/resize/", {"size": 5, "hosts": ["m4", "m1"]})
             new.wait_healthy(name)
