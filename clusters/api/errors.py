@@ -44,6 +44,8 @@ _UNAVAILABLE_CODES = (
     *live_read_errors.CODES,
     *keyspace_errors.UNAVAILABLE_CODES,
 )
+# Python has newer phrases for these, but programs may compare the title.
+_TITLES = {413: "Request Entity Too Large", 422: "Unprocessable Entity"}
 _NON_FIELD_KEYS = ("", api_settings.NON_FIELD_ERRORS_KEY)
 
 Errors = dict[str, list[dict[str, Any]]]
@@ -67,7 +69,7 @@ class ProblemDetails:
         return {
             **self.extra,
             "type": f"urn:etcdpanel:problem:{self.code}",
-            "title": HTTPStatus(self.status).phrase,
+            "title": _TITLES.get(self.status, HTTPStatus(self.status).phrase),
             "status": self.status,
             "code": self.code,
             "detail": self.detail,

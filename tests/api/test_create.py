@@ -276,6 +276,7 @@ def test_same_key_with_a_different_body_is_rejected(api, host):
 
     assert response.status_code == 422
     assert response.json()["code"] == "idempotency_key_reused"
+    assert response.json()["title"] == "Unprocessable Entity"
     assert not Cluster.objects.filter(name="other").exists()
 
 

@@ -102,7 +102,10 @@ def test_non_object_body_is_rejected(api, body):
 def test_oversized_body_returns_413(api):
     body = json.dumps({"name": "a" * 1024 * 1024})
 
-    assert_problem(api.post("/clusters/", body), 413, "body_too_large")
+    response = api.post("/clusters/", body)
+
+    assert_problem(response, 413, "body_too_large")
+    assert response.json()["title"] == "Request Entity Too Large"
 
 
 def test_echoed_input_is_truncated(api):
