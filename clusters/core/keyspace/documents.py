@@ -100,8 +100,7 @@ class JsonMembers:
                     "This is not valid JSON: {why}.",
                     why=quote(error.msg.removesuffix(" at")),
                 )
-                around = self._text[: self._at + 1].rstrip()
-                if around.endswith(("}", "]")) and around[:-1].rstrip().endswith(","):
+                if error.msg.startswith("Illegal trailing comma"):
                     why = _LAST_COMMA
                 raise file_error(self.line, why) from None
             # A number may go on, even after the "e+" at which this one has ended.

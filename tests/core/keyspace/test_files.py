@@ -103,7 +103,7 @@ def test_scalars_stay_text(monkeypatch):
         ("? !!binary /w==\n: a", "must be text"),
         ("a: {value: x, value: y}", "must be text"),
         ('{"a": {"value": "x", "value": "y"}}', "more than once"),
-        ('{"a": {"value": "x",}}', "comma"),
+        ('{"a": {"value": "x",}}', "comma after the last entry"),
         ('// note\n{"a": "1"}', "comments"),
         ('{"a": "1" // note\n}', "comments"),
         ('{"\\ud83d": "x"}', "wrongly encoded"),
