@@ -51,7 +51,10 @@ _ERRNO_ADVICE = {
 
 
 def exists(path: Path) -> bool:
-    """Unlike Path's methods, these three raise an OSError if they cannot tell."""
+    """Raise an OSError if that cannot be told, as `is_dir` and `is_file` do.
+
+    The methods of Path return False, which could lead to a deletion.
+    """
     return bool(_read_mode(path))
 
 
@@ -76,8 +79,12 @@ def list_subfolders(root: Path, name: str) -> list[Path]:
 def _read_mode(path: Path) -> int:
     try:
         return path.stat().st_mode
-    except FileNotFoundError, NotADirectoryError, ValueError:
+    except ValueError:  # a null character
         return 0
+    except OSError as error:
+        if error.errno in {errno.ENOENT, errno.ENOTDIR, errno.ELOOP}:
+            return 0
+        raise
 
 
 def current_user() -> str:

@@ -13,7 +13,7 @@ from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, PanelError
 from clusters.core.text import say
-from clusters.disk import translate_os_errors, write_secret
+from clusters.disk import exists, translate_os_errors, write_secret
 from clusters.models.secrets.encryption import known_keys
 from clusters.models.secrets.reencryption import ReencryptionReport, reencrypt_all
 
@@ -41,7 +41,7 @@ def _replace_key(key_file: Path) -> tuple[str, list[str]]:
     """Return a new key and the old ones, which are saved before it replaces them."""
     previous_file: Path = settings.PANEL_PREVIOUS_KEYS_FILE
     # Read under the lock: another rotation may have run since this process started.
-    saved = previous_file.read_text().splitlines() if previous_file.exists() else []
+    saved = previous_file.read_text().splitlines() if exists(previous_file) else []
     old_keys = list(dict.fromkeys([key_file.read_text().strip(), *saved]))
     write_secret(previous_file, "".join(f"{old}\n" for old in old_keys))
     key = secrets.token_urlsafe(48)

@@ -178,7 +178,9 @@ def _without_stray_variables() -> Iterator[None]:
 
 
 def open_folder_store(location: DestinationAddress) -> LocalStore:
-    if not Path(location.address).is_dir():
+    with translate_os_errors(Path(location.address)):
+        is_folder = disk.is_dir(Path(location.address))
+    if not is_folder:
         raise BackendError(
             say(
                 "{path} is not a folder on the panel's machine.", path=location.address

@@ -28,7 +28,7 @@ from clusters.backups.encryption import (
 )
 from clusters.core.errors import BackendError, PanelError
 from clusters.core.text import say
-from clusters.disk import sync_folder
+from clusters.disk import exists, sync_folder
 
 FORMAT = 1
 _MAGIC = b"etcdpanel-archive "
@@ -49,7 +49,7 @@ def write_archive(
 @contextmanager
 def replace_archive(path: Path) -> Iterator[IO[bytes]]:
     """Yield a private file that replaces `path` once it is complete and on disk."""
-    if path.exists() and not _is_replaceable(path):
+    if exists(path) and not _is_replaceable(path):
         raise PanelError(
             say("{path} exists and is not a panel archive.", path=str(path)),
             code="file_exists",

@@ -12,6 +12,7 @@ from clusters.models.secrets.reencryption import encrypted_columns
 from clusters.models.tls.authorities import create_authority, signing_pair
 from etcdpanel.home import read_lines
 from tests.support import builders
+from tests.support.environment.failing_disk import failing_stat
 
 
 @pytest.fixture
@@ -65,6 +66,15 @@ def test_an_interruption_loses_nothing(manage, settings, home, secrets, monkeypa
     assert manage("rotate_secret_key").code == 0
     restart(settings, with_previous=False)
     assert read_secrets() == secrets
+
+
+def test_previous_keys_that_cannot_be_examined_are_kept(
+    manage, settings, home, secrets
+):
+    settings.PANEL_PREVIOUS_KEYS_FILE.write_text("an earlier key\n")
+    with failing_stat(settings.PANEL_PREVIOUS_KEYS_FILE.name):
+        assert "Input/output error" in manage("rotate_secret_key").err
+    assert settings.PANEL_PREVIOUS_KEYS_FILE.read_text() == "an earlier key\n"
 
 
 def test_a_running_panel_keeps_its_key(manage, settings, home, secrets):

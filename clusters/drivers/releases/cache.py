@@ -22,6 +22,8 @@ from clusters.core.errors import BackendError
 from clusters.core.etcd.releases import MINOR_RELEASES, Version
 from clusters.core.text import quote, say
 from clusters.disk import (
+    exists,
+    list_subfolders,
     make_folder,
     read_json,
     sync_folder,
@@ -154,7 +156,7 @@ class ReleaseCache:
             self._remove_stale_staging()
             for name in self._names():
                 folder = self._folder / name
-                is_kept = (folder / ".keep").exists()
+                is_kept = exists(folder / ".keep")
                 if not is_kept and _is_stale(folder) and not self._is_in_use(name):
                     self._remove(folder)
             for folder in self._folder.glob("linux-*"):
@@ -179,11 +181,15 @@ class ReleaseCache:
 
     def _is_in_use(self, name: str) -> bool:
         """Return whether any member uses the release; unreadable metadata counts."""
-        metadata_files = self._hosts.glob("*/instances/*/launch.json")
-        return not self._foreign and any(
-            read_json(metadata_file).get("version", name) == name
-            for metadata_file in metadata_files
-        )
+        try:
+            return not self._foreign and any(
+                read_json(metadata_file).get("version", name) == name
+                for instances in list_subfolders(self._hosts, "instances")
+                for instance in instances.iterdir()
+                if exists(metadata_file := instance / "launch.json")
+            )
+        except OSError:
+            return True
 
     def _names(self) -> list[str]:
         try:

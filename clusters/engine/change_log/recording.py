@@ -38,7 +38,7 @@ from clusters.core.errors import BackendError, PanelError
 from clusters.core.keyspace import errors
 from clusters.core.quantities import DISK_NEEDED
 from clusters.core.text import NOTHING, Text, say
-from clusters.disk import translate_os_errors
+from clusters.disk import exists, translate_os_errors
 from clusters.engine.backups.scheduler import start_base_snapshot
 from clusters.engine.change_log.leases import LEASE_DURATION
 from clusters.engine.external.advice import CHANGE_CREDENTIALS
@@ -227,7 +227,9 @@ class Recording:
     def _mark_confirmed_time(self) -> None:
         """Store the end of a range. A file of that name may have TTLs, so it stays."""
         mark = self._mark_time(self._row.confirmed_at)
-        if self._row.log and not (self._folder.path / mark.name).exists():
+        with translate_os_errors(self._folder.path):
+            is_missing = self._row.log and not exists(self._folder.path / mark.name)
+        if is_missing:
             self._store(mark)
 
     def _begin_log(self, stream: ChangeStream, etcd_id: str, gap: GapReason) -> None:

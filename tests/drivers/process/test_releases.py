@@ -29,6 +29,7 @@ from tests.drivers.mirror import (
     build_etcd_archive,
 )
 from tests.support import dependencies
+from tests.support.environment.failing_disk import failing_stat
 from tests.support.ports import free_port
 from tests.up.panels import until
 
@@ -395,6 +396,14 @@ def test_release_used_by_a_member_on_any_host_is_kept(old, card):
     member.mkdir(parents=True)
     (member / "launch.json").write_text(card)
     ReleaseCache(old, "").remove_unused()
+    assert "3.6.17" in list_releases(old)
+
+
+@pytest.mark.parametrize("name", [".keep", "instances", "launch.json"])
+def test_release_is_kept_if_its_use_cannot_be_examined(old, name):
+    (old / "hosts/other/instances/a-etcd1").mkdir(parents=True)
+    with failing_stat(name):
+        ReleaseCache(old, "").remove_unused()
     assert "3.6.17" in list_releases(old)
 
 
