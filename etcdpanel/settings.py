@@ -274,7 +274,7 @@ SECURE_HSTS_SECONDS = 365 * 24 * 3600 if HTTPS and HSTS != "off" else 0
 SECURE_HSTS_PRELOAD = HSTS == "preload"
 SECURE_HSTS_INCLUDE_SUBDOMAINS = SECURE_HSTS_PRELOAD or HSTS == "subdomains"
 SILENCED_SYSTEM_CHECKS = ["security.W005", "security.W021"]  # suggest stricter HSTS
-accept_private_cas()
+accept_private_cas()  # also those without a key usage, in outgoing connections
 X_FRAME_OPTIONS = "DENY"
 SECURE_CSP = {
     "default-src": ["'self'"],

@@ -190,7 +190,7 @@ class PanelCommand(EntryPoint, BaseCommand):
             self.invoked_as = parser.prog
             redact_usage_errors(parser)
             if self.terminal.is_in_web_process:
-                parser.color = False  # it would follow the web process's terminal
+                parser.color = False  # argparse would check the web process's terminal
                 redirect_messages(parser, self.stdout, self.stderr)
             examples: Sequence[str] = self.examples
             if subcommand in VERBS:

@@ -84,7 +84,7 @@ os.register_at_fork(before=close_idle_connections, after_in_child=_reset_after_f
 
 
 class _Features(features.DatabaseFeatures):
-    """Django would test this in its system checks, which must not open the database."""
+    """Declares JSON support, so that the system checks need not open the database."""
 
     supports_json_field = True
 
