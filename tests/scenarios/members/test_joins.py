@@ -101,8 +101,7 @@ def test_joins_lose_no_write_and_restart_no_voter(embedded, name, line, host, se
     for endpoint in writes.endpoints:
         assert not writes.missing(endpoint)
     assert embedded.await_check(name, is_healthy)["drift"] == []
-    alerts = embedded.get("/alerts/")["results"]
-    assert [alert for alert in alerts if alert["cluster"] == name] == []
+    assert embedded.get(f"/alerts/?cluster={name}")["results"] == []
     operations = embedded.get(f"/operations/?cluster={name}")["results"]
     assert "repair" not in {operation["kind"] for operation in operations}
 
