@@ -90,7 +90,7 @@ from clusters.engine.health.stopped import account_for_stop
 from clusters.engine.health.taken_over import observe_taken_over
 from clusters.engine.health.threads import network_call
 from clusters.engine.health.unresponsive import diagnose_unresponsive_member
-from clusters.engine.hosts import inspection
+from clusters.engine.hosts import inspection, provenance
 from clusters.engine.hosts.listings import ListingCache
 from clusters.engine.hosts.volume_data import has_formed, inspect_volume_data
 from clusters.engine.job import Backends
@@ -283,7 +283,8 @@ def evaluate(
         if member.waits_to_join and not member.counts_toward_size:
             continue  # not created yet, or already removed
         report = verified.reports[row.name]
-        status = _status(spec, member, observed, report)
+        is_newer = _may_have_newer_volume(cluster, spec, member, observed)
+        status = _status(spec, member, observed, report, has_other_volume=is_newer)
         facts = _member_facts(spec, member, observed, verified.reports)
         facts |= {} if report.reachable else _get_last_reported_id(row)
         instance = _instance(spec, member, observed)
@@ -298,9 +299,10 @@ def evaluate(
         if not report.reachable:
             cause = facts.get("cause", "")
             facts |= diagnose_member_address(row, spec, observed, driver, cause)
-        facts |= diagnose_member_data(
+        data_facts = diagnose_member_data(
             spec, member, observed, is_repair_paused=cluster.is_repair_paused
         )
+        facts |= {} if is_newer else data_facts
         if member.is_stopped and not report.reachable:
             facts |= _stopped_by_user_facts(row)
         observations.append(Observation(member=row, status=status.value, facts=facts))
@@ -373,17 +375,32 @@ def _status(
     member: MemberSpec,
     observed: ObservedCluster,
     report: MemberReport,
+    *,
+    has_other_volume: bool = False,
 ) -> MemberStatus:
     host = observed.hosts[member.host]
     if not host.facts.usable and not report.reachable:
         return MemberStatus.UNREACHABLE
     status = member_status(
         _instance(spec, member, observed),
-        has_data=find_data_volume(spec, member, observed) is not None,
+        has_data=has_other_volume or bool(find_data_volume(spec, member, observed)),
         report=report,
     )
     is_taken = report.port_holder and status == MemberStatus.UNSTARTED
     return MemberStatus.UNREACHABLE if is_taken else status
+
+
+def _may_have_newer_volume(
+    cluster: Cluster, spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
+) -> bool:
+    """Return whether an outdated definition can explain a volume without data.
+
+    A restore or a recovery after the panel's backup gave the member another volume.
+    """
+    instance = _instance(spec, member, observed)
+    if instance is None or find_data_volume(spec, member, observed):
+        return False
+    return bool(provenance.find_unrecorded(cluster, [instance]))
 
 
 def _instance(

@@ -233,6 +233,23 @@ def test_members_that_are_down_get_their_ids_once_they_answer(forget, driver):
     assert definition() == current
 
 
+@pytest.mark.parametrize("are_down", [False, True], ids=["running", "down"])
+def test_members_on_newer_volumes_are_not_said_to_have_lost_their_data(
+    are_down, forget, driver, world
+):
+    forget("restore")
+    for member in ("etcd1", "etcd2", "etcd3"):
+        world.remove(f"a-{member}-data")  # the volume of the outdated definition
+    for instance in driver.find_all(Installation.get_id()) if are_down else ():
+        driver.stop_instance(instance.id)
+
+    page = observe_page()
+
+    assert (page.verdict.code, page.next_act.offer) == (CODE, "adopt")
+    assert "lost" not in {member.status for member in page.members}
+    assert not [member.why for member in page.members if "-data" in member.why]
+
+
 def test_a_removed_container_is_recreated_on_the_newer_volume(forget, driver, finish):
     current = forget("replace")
     driver.remove_instance(driver.find_instance("a-etcd2").id)
