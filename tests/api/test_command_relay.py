@@ -193,8 +193,10 @@ def test_snapshot_travels_in_both_directions(remote, release, tmp_path):
 
     remote.succeed("upload-snapshot", "a.db", **release)
     remote.succeed("save-snapshot", str(Snapshot.objects.get().pk), "b.db", **release)
+    remote.succeed("save-snapshot", str(Snapshot.objects.get().pk), "new/", **release)
 
     assert (tmp_path / "b.db").read_bytes() == content
+    assert [file.read_bytes() for file in (tmp_path / "new").iterdir()] == [content]
 
 
 def test_broker_stores_no_input_and_cannot_read_it(remote, broker, balancer, webs):

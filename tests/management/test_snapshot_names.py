@@ -212,6 +212,27 @@ def test_after_a_reset_a_new_panel_restores_nothing_by_name(store, manage, tmp_p
     assert manage("save_snapshot", str(empty.pk), str(tmp_path / "file")).err == ""
 
 
+def test_a_download_into_a_missing_folder_creates_it(store, manage, tmp_path):
+    store()
+    saved = manage("save_snapshot", "a", f"{tmp_path}/nightly/", "--json")
+    assert [saved.json()["file"]] == list(map(str, tmp_path.glob("nightly/*.db")))
+
+    (tmp_path / "file").write_text("kept")
+    refused = manage("save_snapshot", "a", f"{tmp_path}/file/", "--json")
+    assert (refused.code, refused.json()["code"]) == (2, "file_unwritable")
+    assert (tmp_path / "file").read_text() == "kept"
+
+
+def test_a_download_that_replaces_a_file_is_not_readable_by_everyone(
+    store, manage, tmp_path
+):
+    store()
+    (file := tmp_path / "a.db").touch()
+    file.chmod(0o644)
+    assert manage("save_snapshot", "a", str(file)).code == 0
+    assert file.stat().st_mode & 0o777 == 0o640
+
+
 def test_an_overdue_snapshot_of_an_analysis_says_why_it_is_kept(store):
     row = store(reason="analysis")
 

@@ -31,11 +31,12 @@ class Command(PanelCommand):
     def run(self, args: Namespace) -> ExitCode:
         passphrase = read_file_option(args, "passphrase")
         size = backup_panel(self.actor, Path(args.file), passphrase)
+        file = str(args.file).rstrip("/")  # it is no folder
         if args.json:
-            self.print_json({"file": args.file, "size": size})
+            self.print_json({"file": file, "size": size})
             return ExitCode.DONE
         self.print_line(
             _("Wrote %(file)s (%(size)s). Keep it and its passphrase off this machine.")
-            % {"file": args.file, "size": filesizeformat(size).replace("\xa0", " ")}
+            % {"file": file, "size": filesizeformat(size).replace("\xa0", " ")}
         )
         return ExitCode.DONE

@@ -13,7 +13,7 @@ from clusters.core.errors import field_error
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
-from clusters.management.files import copy_file
+from clusters.management.files import copy_file, write_files
 from clusters.management.snapshots import add_snapshot_argument, snapshot_table
 from clusters.management.verb_arguments import OWNER
 from clusters.queries.lookup import ID_PREFIX, find_snapshot
@@ -31,7 +31,7 @@ class Command(PanelCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)
-        parser.add_argument("file", type=Path, help=_("file or folder to write to"))
+        parser.add_argument("file", help=_("file or folder to write to"))
 
     def run(self, args: Namespace) -> ExitCode:
         is_id = re.fullmatch(rf"latest|{ID_PREFIX.pattern}", str(args.file).lower())
@@ -55,8 +55,12 @@ class Command(PanelCommand):
                 _FETCH_TIMEOUT_SECONDS,
             )
         found = actions.open_snapshot(self.actor, snapshot_id)
-        is_folder = self.terminal.inspect(str(args.file)).is_dir
-        target = args.file / found.name if is_folder else args.file
+        target = Path(args.file)
+        is_folder = self.terminal.inspect(str(target)).is_dir
+        if str(args.file).endswith("/") and not is_folder:
+            write_files(target, {}, field="file")  # creates the folder
+            is_folder = True
+        target = target / found.name if is_folder else target
         copy_file(found.path, target)
         if args.json:
             self.print_json({"file": str(target), "size": found.size})

@@ -95,7 +95,7 @@ class LocalTerminal:
                 _overwrite(target, shown)
                 return
             try:
-                _replace(target.resolve(), shown, 0o600 if is_private else 0o666)
+                _replace(target.resolve(), shown, is_private=is_private)
             except OSError as error:
                 if error.filename:  # not the temporary file's name
                     raise OSError(error.errno, error.strerror, path) from error
@@ -161,15 +161,17 @@ def _overwrite(target: Path, chunks: Iterable[bytes]) -> None:
             os.fsync(file.fileno())
 
 
-def _replace(target: Path, chunks: Iterable[bytes], mode: int) -> None:
+def _replace(target: Path, chunks: Iterable[bytes], *, is_private: bool) -> None:
     """Write beside the target, so that a failure keeps an earlier file."""
     partial = target.with_name(f".etcdpanel-{os.urandom(8).hex()}.part")
+    mode = 0o600 if is_private else 0o666
     try:
         with open(
             partial, "xb", opener=lambda p, flags: os.open(p, flags, mode)
         ) as file:
             if target.exists():
-                shutil.copymode(target, partial)
+                # A private file may be shared with a group, but not with everyone.
+                partial.chmod(target.stat().st_mode & (0o770 if is_private else 0o777))
             file.writelines(chunks)
             file.flush()
             os.fsync(file.fileno())
