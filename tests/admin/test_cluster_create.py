@@ -192,6 +192,15 @@ def test_concurrent_creates_of_one_name_create_one_cluster(root, hosts):
     assert Cluster.objects.count() == Operation.objects.count() == 1
 
 
+def test_the_preview_lists_the_members_that_are_then_created(send):
+    preview = send(_preview="1").text
+    send()
+    spec = Cluster.objects.get().to_spec()
+    for member in spec.members:
+        row = f"{spec.endpoint(member)} {spec.peer_url(member)} {spec.version}"
+        assert row in preview
+
+
 def test_the_preview_and_the_cluster_say_who_can_connect(send, root):
     assert "Only programs on the panel" in send(_preview="1").text
     opened = {"bind_address": "10.0.0.9", "_preview": "1"}
