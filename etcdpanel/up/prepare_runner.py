@@ -48,7 +48,7 @@ class PrepareRunner:
 
     def result(self) -> dict[str, str]:
         """Return the first admin's details from `prepare`; raise if it failed."""
-        output, _ = self.database.communicate()
+        output, *_ = [process.communicate()[0] for process in self.processes]
         codes = {process.returncode for process in self.processes}
         if EXIT_BAD_SETTING in codes:
             raise LaunchError(last_lines(self.log, 1)[0], code=EXIT_BAD_SETTING)
