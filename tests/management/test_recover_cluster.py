@@ -4,7 +4,7 @@ import pytest
 
 from clusters.engine import sweep
 from clusters.etcd.fake_client import call_fake
-from clusters.models import Host, Member, Operation
+from clusters.models import Host, Member, Operation, Snapshot
 from tests.drivers.world import World
 from tests.engine.backups.test_restore import lose_members, write_keys
 
@@ -54,6 +54,8 @@ def test_dry_run_prints_the_plan_and_changes_nothing(away, manage):
     assert shown.out.startswith("The current number of keys is unknown; 0 afterwards.")
     assert "The old members on world may still form a quorum" in shown.out
     assert "from_snapshot: " in shown.out
+    assert str(Snapshot.objects.get().pk)[:8] in shown.out
+    assert "Old data is kept for 7 days." in shown.out
     refused = manage("recover_cluster", "a", "--dry-run", "--json", "--hosts", "no")
     assert refused.code == 2
     assert refused.json()["problems"][-1]["code"] == "host_unknown"

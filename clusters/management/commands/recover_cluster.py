@@ -15,6 +15,7 @@ from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import add_keep_revision
 from clusters.management.restore_command import RestoreCommand
+from clusters.management.snapshots import snapshot_table
 from clusters.management.tables import format_table
 from clusters.queries import OperationProgress, RecoveryView
 from clusters.queries.advisory import report_advisory
@@ -136,8 +137,11 @@ class Command(RestoreCommand):
                 _("All members will then run on one machine: %s.") % found.lone_host
             )
         if all(problem.can_accept for problem in found.problems):
+            for line in snapshot_table([found.snapshot]) if found.snapshot else ():
+                self.print_line(line)
             for line in filter(None, (found.lost, found.risk)):
                 self.print_line(line)
+            self.print_line(_("Old data is kept for 7 days."))
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s is serving again.") % progress.cluster)

@@ -152,6 +152,13 @@ class Command(RestoreCommand):
         moment.parse(name).require_cluster()
         point_in_time = count_selected_keys(self.actor, name, point_in_time, selection)
         self._lead(args, point_in_time)
+        if point_in_time.keys_afterwards == 0 and not args.json:
+            self.print_error(
+                _(
+                    "No key had this prefix at that moment. Check the prefix, "
+                    "including its slashes."
+                )
+            )
         print_notes(self, args, point_in_time)
         if args.at and not point_in_time.requested_at:
             self._point_to_delete(args, name, point_in_time.revision)

@@ -62,9 +62,9 @@ def require_empty_database() -> None:
                 say("The database is in use: a restore needs an empty one."),
                 code="database_not_empty",
                 advice=say(
-                    "Set ETCDPANEL_DATABASE_URL to a new database or, with SQLite, "
-                    "ETCDPANEL_HOME to a new folder. Do not start the panel on it "
-                    "before the restore."
+                    "Set ETCDPANEL_DATABASE_URL to a new database. With SQLite, stop "
+                    "the panel and move panel.sqlite3* out of its home. Do not start "
+                    "the panel before the restore."
                 ),
             )
 

@@ -219,6 +219,8 @@ def test_some_keys_are_taken_from_just_before_their_delete_without_a_change_log(
     for text in (page, manage("restore_keys", "prod", "--prefix", prefix, *moment).out):
         assert "The data comes from" in text
         assert "Users and roles are" not in text
+    mistyped = manage("restore_keys", "prod", "--prefix", f"{prefix}none", *moment)
+    assert "No key had this prefix at that moment." in mistyped.err
     shown = dict(re.findall(r'name="(shown|source)" value="([^"]*)"', page))
     assert admin_client.post(url, {"way": "keys", **shown}).status_code == 302
     assert finish(Operation.objects.get(kind="restore_keys")).state == "succeeded"
