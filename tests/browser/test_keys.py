@@ -123,6 +123,21 @@ def test_the_restore_page_previews_each_choice_by_itself(shop):
     assert (len(shop.values("/first/")), len(shop.values("/second/"))) == (0, 2)
 
 
+def test_the_restore_page_keeps_a_choice_that_is_made_while_it_loads(shop):
+    shop.etcd.put("/early/a", "kept")
+    shop.etcd.delete_prefix("/early/")
+    page, held = shop.tab.page, []
+    page.route("**/restore_chooser*.js", lambda route: held.append(route), times=1)  # noqa: PLW0108 (Playwright cannot take a built-in)
+    page.goto(f"{shop.tab.web.url}/clusters/{shop.name}/restore/", wait_until="commit")
+
+    page.get_by_label("Get deleted keys back").check()
+    page.get_by_label("Prefix").fill("/early/")
+    held.pop().continue_()
+
+    expect(page.get_by_text("The last delete removed 1 key.")).to_be_visible()
+    expect(page.get_by_role("radio", name="Get deleted keys back")).to_be_checked()
+
+
 def test_the_keyboard_reaches_the_first_key_and_the_actions(shop):
     shop.etcd.put("/keyboard/a", "")
     page = shop.open(prefix="/keyboard/")

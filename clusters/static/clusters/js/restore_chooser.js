@@ -76,8 +76,23 @@ chooser?.addEventListener("change", ({ target }) => {
   const isUsual = when.value === "newest" || (when.value === "time" && !at.value.trim());
   if (["delete", "now"].includes(when.value) || (isUsual && !hasChosen)) when.value = target.dataset.when;
 });
+
+function isChanged(field) {
+  if (field.type === "radio") return field.checked && !field.defaultChecked;
+  if (!field.options) return field.value !== field.defaultValue;
+  return field.selectedIndex !== Math.max([...field.options].findIndex((one) => one.defaultSelected), 0);
+}
+
 // A browser restores edits on Back or on a reload, without an event.
-window.addEventListener("pageshow", () => {
-  chooser?.reset();
-  if (chooser) setEdited(false);
+const isRestored = performance.getEntriesByType("navigation")[0]?.type !== "navigate";
+window.addEventListener("pageshow", ({ persisted }) => {
+  if (!chooser || !(persisted || isRestored)) return;
+  chooser.reset();
+  setEdited(false);
 });
+// On a slow connection, the user may have chosen before this script ran.
+if (chooser && !isRestored) {
+  for (const field of [...chooser.querySelectorAll("input, select")].filter(isChanged)) {
+    for (const type of ["input", "change"]) field.dispatchEvent(new Event(type, { bubbles: true }));
+  }
+}
