@@ -98,17 +98,13 @@ def write_chunks(
 
 
 def write_files(
-    folder: Path,
-    files: Mapping[str, str],
-    *,
-    field: str = "to",
-    is_private: bool = False,
+    folder: Path, files: Mapping[str, str], *, is_private: bool = False
 ) -> list[Path]:
     """Write files, creating the folder if needed; replace none until all exist."""
     try:
         current_terminal().write_files(str(folder), files, is_private=is_private)
     except OSError as error:
-        raise _unwritable(folder, field, error) from error
+        raise _unwritable(folder, "to", error) from error
     return [folder / name for name in files]
 
 

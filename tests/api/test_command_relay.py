@@ -193,6 +193,7 @@ def test_snapshot_travels_in_both_directions(remote, release, tmp_path):
 
     remote.succeed("upload-snapshot", "a.db", **release)
     remote.succeed("save-snapshot", str(Snapshot.objects.get().pk), "b.db", **release)
+    (tmp_path / "new").mkdir()
     remote.succeed("save-snapshot", str(Snapshot.objects.get().pk), "new/", **release)
 
     assert (tmp_path / "b.db").read_bytes() == content

@@ -212,15 +212,15 @@ def test_after_a_reset_a_new_panel_restores_nothing_by_name(store, manage, tmp_p
     assert manage("save_snapshot", str(empty.pk), str(tmp_path / "file")).err == ""
 
 
-def test_a_download_into_a_missing_folder_creates_it(store, manage, tmp_path):
+def test_a_download_needs_its_folder(store, manage, tmp_path):
     store()
-    saved = manage("save_snapshot", "a", f"{tmp_path}/nightly/", "--json")
-    assert [saved.json()["file"]] == list(map(str, tmp_path.glob("nightly/*.db")))
-
-    (tmp_path / "file").write_text("kept")
-    refused = manage("save_snapshot", "a", f"{tmp_path}/file/", "--json")
+    command = ("save_snapshot", "a", f"{tmp_path}/nightly/", "--json")
+    refused = manage(*command)
     assert (refused.code, refused.json()["code"]) == (2, "file_unwritable")
-    assert (tmp_path / "file").read_text() == "kept"
+
+    (tmp_path / "nightly").mkdir()
+    saved = manage(*command).json()["file"]
+    assert [saved] == list(map(str, tmp_path.glob("nightly/*.db")))
 
 
 def test_a_download_that_replaces_a_file_is_not_readable_by_everyone(

@@ -13,7 +13,7 @@ from clusters.core.errors import field_error
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
-from clusters.management.files import copy_file, write_files
+from clusters.management.files import copy_file
 from clusters.management.snapshots import add_snapshot_argument, snapshot_table
 from clusters.management.verb_arguments import OWNER
 from clusters.queries.lookup import ID_PREFIX, find_snapshot
@@ -56,11 +56,9 @@ class Command(PanelCommand):
             )
         found = actions.open_snapshot(self.actor, snapshot_id)
         target = Path(args.file)
-        is_folder = self.terminal.inspect(str(target)).is_dir
-        if str(args.file).endswith("/") and not is_folder:
-            write_files(target, {}, field="file")  # creates the folder
-            is_folder = True
-        target = target / found.name if is_folder else target
+        # A missing folder is an error: its disk may not be mounted.
+        if str(args.file).endswith("/") or self.terminal.inspect(str(target)).is_dir:
+            target /= found.name
         copy_file(found.path, target)
         if args.json:
             self.print_json({"file": str(target), "size": found.size})
