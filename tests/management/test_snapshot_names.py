@@ -16,6 +16,7 @@ from clusters.models.backups.snapshot_capacity import get_keys_in_use
 from clusters.models.backups.snapshot_damage import record_damage
 from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.lookup import find_snapshot
+from tests.management.test_verbs import run
 from tests.support import builders
 from tests.support.alerts.stored_channels import PANEL
 from tests.support.backups.stored_snapshots import store_snapshot
@@ -217,6 +218,7 @@ def test_a_download_needs_its_folder(store, manage, tmp_path):
     command = ("save_snapshot", "a", f"{tmp_path}/nightly/", "--json")
     refused = manage(*command)
     assert (refused.code, refused.json()["code"]) == (2, "file_unwritable")
+    assert run(f"snapshot download a {tmp_path}/nightly/")[0] == 2
 
     (tmp_path / "nightly").mkdir()
     saved = manage(*command).json()["file"]

@@ -2,6 +2,7 @@
 
 import re
 from argparse import Namespace
+from collections.abc import Sequence
 from pathlib import Path
 
 from django.core.management.base import CommandParser
@@ -14,6 +15,7 @@ from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
 from clusters.management.files import copy_file
+from clusters.management.parser import prepare_arguments
 from clusters.management.snapshots import add_snapshot_argument, snapshot_table
 from clusters.management.verb_arguments import OWNER
 from clusters.queries.lookup import ID_PREFIX, find_snapshot
@@ -28,10 +30,17 @@ class Command(PanelCommand):
     help = gettext_noop("Save the file of a snapshot.")
     examples = ("shop shop.db", "1f3a9c2e /mnt/backup/")
     performs = actions.open_snapshot
+    _folders: Sequence[Path] = ()
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)
-        parser.add_argument("file", help=_("file or folder to write to"))
+        parser.add_argument("file", type=Path, help=_("file or folder to write to"))
+        prepare_arguments(parser, self._note_folders)
+
+    def _note_folders(self, arguments: Sequence[str]) -> list[str]:
+        """Remember the paths with a trailing slash, which `Path` drops."""
+        self._folders = [Path(word) for word in arguments if word.endswith("/")]
+        return list(arguments)
 
     def run(self, args: Namespace) -> ExitCode:
         is_id = re.fullmatch(rf"latest|{ID_PREFIX.pattern}", str(args.file).lower())
@@ -55,10 +64,10 @@ class Command(PanelCommand):
                 _FETCH_TIMEOUT_SECONDS,
             )
         found = actions.open_snapshot(self.actor, snapshot_id)
-        target = Path(args.file)
         # A missing folder is an error: its disk may not be mounted.
-        if str(args.file).endswith("/") or self.terminal.inspect(str(target)).is_dir:
-            target /= found.name
+        is_folder = self.terminal.inspect(str(args.file)).is_dir
+        is_folder |= args.file in self._folders
+        target = args.file / found.name if is_folder else args.file
         copy_file(found.path, target)
         if args.json:
             self.print_json({"file": str(target), "size": found.size})
