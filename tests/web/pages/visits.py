@@ -182,6 +182,11 @@ def new_clusters(browser, _values):
     refused = browser.post("/clusters/new/", wrong, status=INVALID)
     assert len(Page(refused).root.all("p", cls="wrong")) >= 5
     browser.post("/clusters/new/preview/", wrong)
+    add = "/admin/clusters/cluster/add/"
+    page = Page(browser.get(add))
+    filled = {"name": "new-3", "hosts": answers["hosts"], "_preview": "1"}
+    defaults = page.answers_of(page.root.one("form", id="cluster_form"))
+    browser.post(add, defaults | filled)
 
 
 @visit
