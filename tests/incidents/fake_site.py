@@ -1,6 +1,6 @@
 """A TLS cluster on fake machines, with its faults and a simulated clock."""
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from django.db.models import F
 
@@ -62,6 +62,11 @@ class FakeSite(Follower):
     def observe(self):
         for model, fields in _TIMES:
             model.objects.update(**{field: F(field) - TICK for field in fields})
+        # Otherwise repairs would move before it, and not count toward their limit.
+        for pk, adopted in Cluster.objects.values_list("pk", "adopted"):
+            if "at" in adopted:
+                at = (datetime.fromisoformat(adopted["at"]) - TICK).isoformat()
+                Cluster.objects.filter(pk=pk).update(adopted=adopted | {"at": at})
         sweep.check_hosts()
         for operation in Operation.objects.filter(state__in=ACTIVE_STATES):
             dispatch.advance_operation(operation.pk)
