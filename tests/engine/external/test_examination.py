@@ -190,7 +190,7 @@ def test_faults_are_named_although_the_two_tls_libraries_differ(tmp_path):
         for accepted in (
             leaf(issuing, ip),
             with_key(rsa.generate_private_key(65537, 1024)),
-            authority("server", issuing, as_dns_name),
+            authority("server", issuing, as_dns_name, has_key_usage=False),
         ):
             assert problem(accepted, ca=issuing.pem) is None
             missing = problem(accepted, ca=issuing.pem, **anonymous)
