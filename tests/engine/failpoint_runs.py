@@ -166,7 +166,6 @@ NO_RETRY_NEEDED = {
 # it takes its own snapshot first.
 REPEATED_ON_RETRY = {
     StepKind.RECORD_HAND_OVER,  # a retry replaces the record with a newer one
-    StepKind.STOP_MEMBER,  # see REPEATED_IF_INTERRUPTED
     # A retry of free_space defragments every member again.
     *(StepKind.DEFRAGMENT, StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES),
     StepKind.SAVE_RUNNING_DATA,
@@ -665,6 +664,9 @@ class FailpointRuns:
             # The repair recreates the member, because it has the temporary options.
             verbs = ("remove_instance", "create_instance")
             repeats.update((verb, "…-etcd1", "done") for verb in verbs)
+        if self.kind == StepKind.STOP_MEMBER:
+            verbs = REPEATED_IF_INTERRUPTED[self.kind]
+            repeats.update(call for call in done if call[0] in verbs)
         often = max((done - repeats).values(), default=1)
         assert often == 1 or (often == 2 and self.kind in REPEATED_ON_RETRY), done
         is_there = operation.kind not in {"create", "delete"}
