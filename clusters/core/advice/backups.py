@@ -16,6 +16,7 @@ from clusters.core.cluster_finding import (
     Severity,
     panel_remedy,
 )
+from clusters.core.epochs import PanelState
 from clusters.core.health.stopped import IS_STOPPED
 from clusters.core.text import NOTHING, Text, say
 
@@ -46,6 +47,8 @@ _BACKUP_GRACE = _HOUR
 _NEW_DESTINATION_GRACE = 300
 # Workers take turns at the check, so one with another folder shows up only at times.
 FOREIGN_FOLDER_SHOWN = 300
+# A panel that may make no changes does none of this work.
+_OVERDUE_WORK = {"backup_overdue", "change_log_lag", "change_log_copy", "copy_overdue"}
 _CHECK_LINK = Remedy(
     text=say("Check the link to the destination and the panel's worker."),
     kind=RemedyKind.LIST_DESTINATIONS,
@@ -116,6 +119,7 @@ class BackupFacts:
     is_stopped: bool = False
     is_saved: bool = False
     resumed_at: float = 0
+    panel: PanelState = field(default_factory=PanelState)
 
 
 def judge_backups(facts: BackupFacts) -> list[Finding]:
@@ -124,6 +128,14 @@ def judge_backups(facts: BackupFacts) -> list[Finding]:
     found += (
         one for destination in facts.destinations for one in _copies(facts, destination)
     )
+    if cause := facts.panel.cause:
+        remedies = (Remedy(text=facts.panel.advice),)
+        found = [
+            replace(one, cause=cause, remedies=remedies)
+            if one.code in _OVERDUE_WORK
+            else one
+            for one in found
+        ]
     if facts.offsite:
         failed = next((one for one in found if one.code == "backup_failed"), None)
         found += _offsite(facts, facts.offsite, failed)

@@ -22,6 +22,7 @@ from clusters.core.advice.damaged_copies import DamagedCopy
 from clusters.core.backups.change_log import GAP_CAUSES, GapReason
 from clusters.core.backups.key_file import UNOPENABLE_CODES
 from clusters.core.backups.sas_tokens import near_sas_expiry
+from clusters.core.epochs import PanelState
 from clusters.core.text import Text
 from clusters.models import (
     ChangeRecorder,
@@ -38,6 +39,7 @@ from clusters.models.backups.damaged_copies import load_damaged_copies
 from clusters.models.backups.folder_identity import ForeignFolderError
 from clusters.models.clusters.stopped import find_saved_clusters, is_stopped
 from clusters.models.db.compiled import compiled_once
+from clusters.models.guards.panel_state import get_panel_state, inactive_installation
 from clusters.models.operation import (
     ACTIVE_STATES,
     FAILED_STATES,
@@ -60,6 +62,7 @@ def backup_annotations() -> dict[str, Subquery]:
         "has_backup_failure": Exists(_failures().filter(cluster=OuterRef("pk"))),
         "has_lost_snapshot": Exists(_lost().filter(cluster_name=OuterRef("name"))),
         "has_drills": Exists(DrillState.objects.filter(cluster=OuterRef("pk"))),
+        "is_panel_inactive": Exists(inactive_installation()),
         **{name: Subquery(Installation.objects.values(name)) for name in names},
     }
 
@@ -99,6 +102,8 @@ def load_backups(
         events[str(pk)][name] = event
     drills = load_drills(clusters, destinations)
     saved = find_saved_clusters(clusters)
+    is_inactive = any(vars(c)["is_panel_inactive"] for c in clusters)
+    panel = get_panel_state() if is_inactive else PanelState()
     for key, cluster in by_key.items():
         storage = vars(cluster)["snapshot_warnings"] or {}
         facts = BackupFacts(
@@ -116,6 +121,7 @@ def load_backups(
             is_stopped=is_stopped(cluster),
             is_saved=cluster.pk in saved,
             resumed_at=cluster.resumed_at.timestamp() if cluster.resumed_at else 0,
+            panel=panel,
             **events[key],
         )
         yield cluster, facts

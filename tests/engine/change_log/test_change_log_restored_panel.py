@@ -5,8 +5,10 @@ from pathlib import Path
 
 import pytest
 from django.core.management import call_command
+from django.db.models import F
 from django.utils import timezone
 
+from clusters import queries
 from clusters.actions.backups.panel import backup_panel, restore_panel
 from clusters.actions.takeover import take_over
 from clusters.backups.change_log import ChangeLogFolder
@@ -43,13 +45,14 @@ def write_archive(log, tmp_path):
 def restore(log, settings, tmp_path):
     """Return a function that replaces the panel with its archive, in a new home."""
 
-    def replace_panel():
+    def replace_panel(*, takes_over=True):
         sync()
         call_command("flush", interactive=False)
         use_home(settings, tmp_path / "new", key="the new home's key")
         chunks = [(tmp_path / "archive").read_bytes()]
         restore_panel(ACTOR, "archive", chunks, PASSPHRASE)
-        take_over(ACTOR)
+        if takes_over:
+            take_over(ACTOR)
         log.catalog = wiring.get_snapshot_catalog()
         log.folder = ChangeLogFolder(log.catalog.folder.root, log.uuid)
         log.catalog.maintain()
@@ -86,6 +89,30 @@ def test_recording_continues_where_the_previous_panel_stopped(
         sync_until(lambda: log.row.revision >= last)
     assert "change_log_gap" not in warnings()
     assert [(run.log, run.last) for run in log.window.runs] == [(name, last)]
+
+
+def test_a_log_that_awaits_the_takeover_advises_it(log, write_archive, restore):
+    def read_lag():
+        return [
+            one
+            for one in queries.cluster_row("prod").warnings
+            if one.code == "change_log_lag"
+        ]
+
+    with log.recording():
+        log.take_base()
+        write_archive()
+    restore(takes_over=False)
+    ChangeRecorder.objects.update(confirmed_at=F("confirmed_at") - 70)
+
+    (lag,) = read_lag()
+    assert "restored from a backup" in lag.what
+    assert "panel take-over" in lag.do
+
+    take_over(ACTOR)
+    assert "worker" in read_lag()[0].do
+    with log.recording():
+        until(lambda: not read_lag())
 
 
 def test_changes_that_neither_panel_recorded_are_a_gap(outdated, log, keys):
