@@ -57,7 +57,7 @@ def build_ssl_context(trust: Trust, *, is_diagnostic: bool = False) -> ssl.SSLCo
 def _load_client_certificate(context: ssl.SSLContext, pem: str) -> None:
     """Load a certificate and its key, which the ssl module reads only from a file.
 
-    On Linux the file is in memory; elsewhere it is a temporary one with mode 0600.
+    The file is in memory if Python has memfd_create, or else temporary with mode 0600.
     """
     if hasattr(os, "memfd_create") and Path("/proc/self/fd").is_dir():
         with os.fdopen(os.memfd_create("key"), "w") as memory:
