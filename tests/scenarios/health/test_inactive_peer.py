@@ -62,7 +62,9 @@ def build_job(cluster):
     )
     drivers = dict.fromkeys(SPEC.hosts, driver)
     backends = SimpleNamespace(etcd=lambda _: etcd, drivers=drivers, facts={})
-    return SimpleNamespace(spec=SPEC, etcd=etcd, backends=backends, waited=0)
+    return SimpleNamespace(
+        spec=SPEC, etcd=etcd, backends=backends, waited=0, record=lambda _: None
+    )
 
 
 @pytest.mark.parametrize("line", ["3.5", "3.7"])
