@@ -3,7 +3,9 @@
    Clocks that nobody can set stay as they are. It takes no lock, so that a fork at any
    moment leaves a clock that works; libfaketime 0.9.10 does not, and fails each sleep. */
 
+#define _GNU_SOURCE
 #include <fcntl.h>
+#include <semaphore.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -45,4 +47,11 @@ time_t time(time_t *kept) {
     if (kept)
         *kept = now.tv_sec;
     return now.tv_sec;
+}
+
+/* The kernel compares this deadline with the machine's clock. A Python that was built for
+   glibc before 2.30 calls it in every wait with a timeout. */
+int sem_timedwait(sem_t *restrict semaphore, const struct timespec *restrict deadline) {
+    struct timespec corrected = {deadline->tv_sec - *ahead, deadline->tv_nsec};
+    return sem_clockwait(semaphore, CLOCK_REALTIME, &corrected);
 }
