@@ -130,10 +130,8 @@ def rising(numbers):
     return seen
 
 
-GAUGE = """() => {
-    const gauge = document.querySelector(".step-gauge");
-    return gauge && [gauge.querySelector("progress").value, gauge.innerText];
-}"""
+# It is among the steps, which are folded.
+GAUGE = 'document.querySelector(".step-gauge progress")?.value'
 
 
 def watch_progress(driven, line, operation, page):
@@ -145,14 +143,14 @@ def watch_progress(driven, line, operation, page):
     open_page(page, driven, f"/operations/{operation}/")
     sources = {
         "told": lambda: pull_progress(driven.operation(operation)).get("current"),
-        "shown": lambda: (page.evaluate(GAUGE) or [None])[0],
+        "shown": lambda: page.evaluate(GAUGE),
         "streamed": stream.current,
     }
     seen = {source: [0] for source in sources}
     for _ in range(STALL_COUNT):
         for source, read in sources.items():
             seen[source].append(more_than(seen[source][-1], read))
-        gauge_text = page.evaluate(GAUGE)[1]
+        gauge_text = page.inner_text(".overall")
         line.stall_after(PORTION)
     line.flow()
     driven.ended(operation)
