@@ -13,6 +13,7 @@ from pathlib import Path
 
 from clusters.core.etcd.access import Trust
 from clusters.etcd.dialing import display_address, open_socket
+from clusters.memory_files import create_memory_file, has_memory_files
 
 # Common locations of the CA bundle, in case OpenSSL reports none.
 _CA_BUNDLES = (
@@ -57,13 +58,14 @@ def build_ssl_context(trust: Trust, *, is_diagnostic: bool = False) -> ssl.SSLCo
 def _load_client_certificate(context: ssl.SSLContext, pem: str) -> None:
     """Load a certificate and its key, which the ssl module reads only from a file.
 
-    The file is in memory if Python has memfd_create, or else temporary with mode 0600.
+    On Linux the file is in memory; elsewhere it is a temporary one with mode 0600.
     """
-    if hasattr(os, "memfd_create") and Path("/proc/self/fd").is_dir():
-        with os.fdopen(os.memfd_create("key"), "w") as memory:
-            memory.write(pem)
-            memory.flush()
-            context.load_cert_chain(f"/proc/self/fd/{memory.fileno()}", password="")
+    if has_memory_files():
+        descriptor, path = create_memory_file("key", pem)
+        try:
+            context.load_cert_chain(path, password="")
+        finally:
+            os.close(descriptor)
         return
     with tempfile.NamedTemporaryFile("w") as file:
         file.write(pem)

@@ -6,16 +6,15 @@ import tempfile
 from collections.abc import Mapping
 from pathlib import Path
 
+from clusters.memory_files import create_memory_file, has_memory_files
 from etcdpanel.home import write_private
-
-_OWN_DESCRIPTORS = Path("/proc/self/fd")
 
 
 def create_process_files(contents: Mapping[str, str]) -> dict[str, Path]:
     """Return a path for each content, under the same key."""
     if not contents:
         return {}
-    if hasattr(os, "memfd_create") and _OWN_DESCRIPTORS.is_dir():
+    if has_memory_files():
         return {name: _create_in_memory(name, text) for name, text in contents.items()}
     # On macOS, /dev/fd/N can be read only once, and etcdctl rereads at each handshake.
     folder = Path(tempfile.mkdtemp(prefix="etcdpanel-"))
@@ -26,12 +25,9 @@ def create_process_files(contents: Mapping[str, str]) -> dict[str, Path]:
 
 
 def _create_in_memory(name: str, text: str) -> Path:
-    """Return a path with the process ID, which also works for a wrapper's child."""
-    descriptor = os.memfd_create(name, 0)  # without MFD_CLOEXEC
-    os.fchmod(descriptor, 0o600)
-    with open(descriptor, "w", encoding="utf-8", closefd=False) as file:
-        file.write(text)
-    return _OWN_DESCRIPTORS.resolve() / str(descriptor)
+    descriptor, path = create_memory_file(name, text)
+    os.set_inheritable(descriptor, True)  # noqa: FBT003 (positional only)
+    return path
 
 
 def _remove_after_exit(folder: Path) -> None:

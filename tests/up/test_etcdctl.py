@@ -13,6 +13,7 @@ import pytest
 
 from clusters.loopback import build_bridge_id, get_loopback_id
 from etcdpanel.etcdctl import main as etcdctl
+from etcdpanel.etcdctl.files import create_process_files
 from etcdpanel.etcdctl.main import find_flags, split_arguments
 from etcdpanel.etcdctl.program import find_etcdctl
 from etcdpanel.installation import ROOT
@@ -20,9 +21,9 @@ from tests.up.panels import until
 
 WITHOUT_MEMFD = """
 import os
-from etcdpanel.etcdctl.files import create_process_files
-vars(os).pop("memfd_create", None)
-print(create_process_files({"key": "secret"})["key"], flush=True)
+from etcdpanel.etcdctl import files
+files.has_memory_files = lambda: False
+print(files.create_process_files({"key": "secret"})["key"], flush=True)
 os.execvp("cat", ["cat"])
 """
 
@@ -137,6 +138,16 @@ def test_path_comes_before_releases_and_the_package(monkeypatch, tmp_path):
     assert find_etcdctl("3.6.17").parent.name == "3.6.10"
     assert find_etcdctl("3.4.23").parent.name == "3.7.4"
     assert write_program(tmp_path / "bin") == find_etcdctl("3.6.17")
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has files in memory")
+def test_a_key_is_not_written_to_disk(tmp_path, monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "missing"))
+
+    key = create_process_files({"key": "secret"})["key"]
+
+    assert (key.read_text(), key.stat().st_mode & 0o777) == ("secret", 0o600)
+    os.close(int(key.name))
 
 
 def test_files_on_disk_are_removed_even_after_sigkill(tmp_path):

@@ -101,7 +101,7 @@ def test_a_signal_reaches_etcdctl_and_leaves_no_key(clusters, remote, number):
         watch.send_signal(number)
 
     assert watch.returncode == -number
-    until(lambda: not key.exists())  # without memfd_create, another process removes it
+    assert not key.exists()
 
 
 def test_a_viewer_gets_no_certificate(panel, clusters, remote):
