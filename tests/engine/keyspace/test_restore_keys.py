@@ -8,6 +8,7 @@ from dataclasses import asdict, replace
 
 import pytest
 from django.core import serializers
+from django.db import connections
 
 from clusters import actions
 from clusters.actions.backups.key_comparison import diff_snapshot_key
@@ -64,6 +65,8 @@ def after_each_write(monkeypatch, callback):
     def put_and_call(self, puts):
         result = put_all(self, puts)
         callback()
+        if threading.current_thread() is not threading.main_thread():
+            connections.close_all()  # the restore's own threads open none
         return result
 
     monkeypatch.setattr(RevisionKeys, "put_all", put_and_call)
