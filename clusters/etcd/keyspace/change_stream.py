@@ -82,10 +82,11 @@ class ChangeStream:
         entries that made no revision, so an idle cluster stays idle.
         """
         with suppress(BackendError):  # snapshots report a user who is not root
-            if self._count_other_entries() != self._other_entries:
-                checksum = zlib.crc32(b"".join(self._describe_users()))
-                self._other_entries = self._count_other_entries()
-                return checksum
+            if (entries := self._count_other_entries()) != self._other_entries:
+                answers = list(self._describe_users())
+                # Counting again would also hide a change that followed the answers.
+                self._other_entries = entries + len(answers)
+                return zlib.crc32(b"".join(answers))
         return None
 
     def close(self) -> None:

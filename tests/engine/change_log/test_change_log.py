@@ -4,6 +4,7 @@ import random
 import re
 import shutil
 import threading
+from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
@@ -40,6 +41,7 @@ from clusters.engine.snapshot_catalog import change_logs as retention
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps import restore as restore_steps
 from clusters.etcd.compat import etcdrpc
+from clusters.etcd.keyspace.change_stream import ChangeStream
 from clusters.models import (
     ChangeRecorder,
     ChangeSegment,
@@ -332,6 +334,30 @@ def test_a_change_of_users_leads_to_a_snapshot_over_tls_with_a_password(
             log.reach(2)
     (run,) = log.window.runs
     assert run.find_base(2) == run.bases[1]
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
+def test_a_user_who_is_added_while_the_users_are_read_is_noticed(
+    line, tmp_path, monkeypatch
+):
+    describe = ChangeStream._describe_users
+
+    def describe_and_add(stream):
+        yield from describe(stream)
+        etcd.etcdctl("user", "add", "app:secret")
+
+    with running_etcd(tmp_path, line=line, flags=files.FAST) as etcd:
+        cluster = store_external("prod", etcd.settings)
+        full_check.observe_cluster(cluster)
+        with (
+            recording.prepare_session(cluster)(b"") as session,
+            closing(ChangeStream(session, 1, is_duplex=False)) as stream,
+        ):
+            with monkeypatch.context() as patch:
+                patch.setattr(ChangeStream, "_describe_users", describe_and_add)
+                before = stream.read_users()
+            assert stream.read_users() not in {None, before}
+            assert stream.read_users() is None
 
 
 def test_a_recorder_that_lost_its_lease_stores_nothing_more(log, keys):
