@@ -43,6 +43,7 @@ class ChangeStream:
         self._messages: deque[tuple[float, bytes]] = deque()
         self._taken_bytes = 0
         self._other_entries, self._version = -1, ""
+        self._added_by_read = 0
         self._is_closed = threading.Event()
         key, end = prefix_range(prefix)
         create = {"key": key, "range_end": end, "start_revision": revision}
@@ -83,10 +84,13 @@ class ChangeStream:
         """
         with suppress(BackendError):  # snapshots report a user who is not root
             if (entries := self._count_other_entries()) != self._other_entries:
-                answers = list(self._describe_users())
-                # Counting again would also hide a change that followed the answers.
-                self._other_entries = entries + len(answers)
-                return zlib.crc32(b"".join(answers))
+                checksum = zlib.crc32(b"".join(self._describe_users()))
+                # A read's own entries vary with the release and with authentication.
+                # More than last time may include a change, so it is then repeated.
+                added = self._count_other_entries() - entries
+                self._other_entries = entries + min(added, self._added_by_read)
+                self._added_by_read = added
+                return checksum
         return None
 
     def close(self) -> None:

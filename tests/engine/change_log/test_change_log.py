@@ -336,9 +336,10 @@ def test_a_change_of_users_leads_to_a_snapshot_over_tls_with_a_password(
     assert run.find_base(2) == run.bases[1]
 
 
+@pytest.mark.parametrize("has_auth", [False, True])
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 def test_a_user_who_is_added_while_the_users_are_read_is_noticed(
-    line, tmp_path, monkeypatch
+    line, has_auth, tmp_path, monkeypatch
 ):
     describe = ChangeStream._describe_users
 
@@ -346,16 +347,19 @@ def test_a_user_who_is_added_while_the_users_are_read_is_noticed(
         yield from describe(stream)
         etcd.etcdctl("user", "add", "app:secret")
 
-    with running_etcd(tmp_path, line=line, flags=files.FAST) as etcd:
+    with running_etcd(tmp_path, line=line, tls=has_auth, flags=files.FAST) as etcd:
+        if has_auth:
+            etcd.enable_auth()
         cluster = store_external("prod", etcd.settings)
         full_check.observe_cluster(cluster)
         with (
             recording.prepare_session(cluster)(b"") as session,
             closing(ChangeStream(session, 1, is_duplex=False)) as stream,
         ):
+            stream.read_users()
             with monkeypatch.context() as patch:
                 patch.setattr(ChangeStream, "_describe_users", describe_and_add)
-                before = stream.read_users()
+                assert (before := stream.read_users())
             assert stream.read_users() not in {None, before}
             assert stream.read_users() is None
 
