@@ -1,7 +1,11 @@
-"""Writing to an existing file that cannot be replaced by another."""
+"""Reading a terminal, and writing to a file that cannot be replaced by another."""
 
 import errno
 import os
+import pty
+import signal
+import sys
+import threading
 from pathlib import Path
 
 import pytest
@@ -13,6 +17,43 @@ from clusters.management.terminal.local import LocalTerminal
 def target(tmp_path):
     (tmp_path / "a.db").write_text("earlier")
     return tmp_path / "a.db"
+
+
+@pytest.fixture
+def keyboard(monkeypatch):
+    user_side, program_side = pty.openpty()
+    with os.fdopen(user_side, "wb", 0) as keys, os.fdopen(program_side) as stdin:
+        monkeypatch.setattr(sys, "stdin", stdin)
+        yield keys
+
+
+def test_lines_that_are_typed_ahead_and_ctrl_d_are_read(keyboard):
+    keyboard.write(b"one\ntwo\n\x04")
+
+    assert [LocalTerminal().read_line() for _ in range(3)] == ["one\n", "two\n", ""]
+
+
+def test_ctrl_c_that_does_not_interrupt_the_read_ends_the_prompt(keyboard):
+    """A signal for another thread has the effect of one just before the read."""
+    ended, was_waiting = threading.Event(), []
+
+    def press():
+        signal.pthread_kill(threading.get_ident(), signal.SIGINT)
+        if not ended.wait(30):
+            was_waiting.append(keyboard.write(b"late\n"))
+
+    user = threading.Timer(0.3, press)
+
+    def prompt():
+        user.start()
+        LocalTerminal().read_line()
+
+    with pytest.raises(KeyboardInterrupt):
+        prompt()
+    ended.set()
+    user.join()
+
+    assert not was_waiting
 
 
 def test_file_in_a_read_only_folder_is_overwritten(target, monkeypatch):

@@ -24,11 +24,19 @@ from clusters.management.terminal.interface import (
 )
 from clusters.management.terminal.transfer_bar import with_progress
 
+_SIGNAL_CHECK_SECONDS = 0.2
+
 
 def read_input_line() -> str:
     """Read a line of standard input, in the encoding that a redirected file marks."""
     stream = sys.stdin
-    if isinstance(stream, io.TextIOWrapper) and not stream.isatty():
+    if not isinstance(stream, io.TextIOWrapper):
+        return stream.readline()
+    if stream.isatty():
+        # A signal that arrives just before a blocking read is handled only after it.
+        while not select.select([stream], [], [], _SIGNAL_CHECK_SECONDS)[0]:
+            pass
+    else:
         peek = getattr(stream.buffer, "peek", None)
         encoding = get_marked_encoding(peek(4)) if peek else "utf-8"
         if encoding != "utf-8":
