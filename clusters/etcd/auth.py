@@ -35,6 +35,9 @@ _LOGIN_SECONDS = (1.5, 5.0)
 _CACHED_TOKEN_READ_SECONDS = 5.0
 _REQUIRED_ROLE = "root"
 _READS = ("Range", "HashKV", "Status", "MemberList")
+# Up to etcd 3.6, each attempt is a Raft entry, even a rejected one. They are therefore
+# sent with the token at once, if an earlier call needed it.
+_RAFT_READS = ("/AuthStatus", "/UserList", "/RoleList")
 # etcd 3.3 sends the last two, and without a status code.
 _UNKNOWN_CALLER_MESSAGES = (
     "user name not found",
@@ -42,7 +45,7 @@ _UNKNOWN_CALLER_MESSAGES = (
     "auth: permission denied",
 )
 # They name no other user, so "not found" can only mean the caller.
-_ROOT_METHODS = ("/Compact", "/AuthStatus", "/UserList", "/RoleList")
+_ROOT_METHODS = ("/Compact", *_RAFT_READS)
 # Any user may make these about itself. For a missing other user, a retry is harmless.
 _OWN_METHODS = ("/UserGet", "/RoleGet")
 _STUBS = {
@@ -107,6 +110,11 @@ class AuthInterceptor(
         self, continuation: Any, details: Any, request: Any
     ) -> Any:
         deadline = time.monotonic() + (details.timeout or 0)
+        token = self.is_open and _tokens.get(self._key)
+        if token and details.method.endswith(_RAFT_READS):
+            call = continuation(_with_token(details, token, details.timeout), request)
+            if not self._is_token_stale(call, is_read=False):
+                return self._record_result(call)
         call = continuation(details, request)
         # Without a token, etcd takes a client certificate's common name as the user.
         is_denied = call.code() is grpc.StatusCode.PERMISSION_DENIED

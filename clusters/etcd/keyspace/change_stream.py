@@ -42,8 +42,7 @@ class ChangeStream:
         self._session = session
         self._messages: deque[tuple[float, bytes]] = deque()
         self._taken_bytes = 0
-        self._other_entries, self._version = -1, ""
-        self._added_by_read = 0
+        self._other_entries: int | None = None
         self._is_closed = threading.Event()
         key, end = prefix_range(prefix)
         create = {"key": key, "range_end": end, "start_revision": revision}
@@ -83,28 +82,28 @@ class ChangeStream:
         entries that made no revision, so an idle cluster stays idle.
         """
         with suppress(BackendError):  # snapshots report a user who is not root
-            if (entries := self._count_other_entries()) != self._other_entries:
-                checksum = zlib.crc32(b"".join(self._describe_users()))
-                # A read's own entries vary with the release and with authentication.
-                # More than last time may include a change, so it is then repeated.
-                added = self._count_other_entries() - entries
-                self._other_entries = entries + min(added, self._added_by_read)
-                self._added_by_read = added
-                return checksum
+            before = self._read_status()
+            if _count_other_entries(before) != self._other_entries:
+                answers = list(self._describe_users(before.version))
+                after = self._read_status()
+                # Each answer took one entry. A further one may be a later change.
+                is_current = after.raftIndex - before.raftIndex <= len(answers)
+                self._other_entries = (
+                    _count_other_entries(after) if is_current else None
+                )
+                return zlib.crc32(b"".join(answers))
         return None
 
     def close(self) -> None:
         self._is_closed.set()
         self._call.cancel()
 
-    def _count_other_entries(self) -> int:
-        status = self._call_member("Maintenance", "Status", etcdrpc.StatusRequest())
-        self._version = status.version
-        return int(status.raftIndex - status.header.revision)
+    def _read_status(self) -> Any:
+        return self._call_member("Maintenance", "Status", etcdrpc.StatusRequest())
 
-    def _describe_users(self) -> Iterator[bytes]:
+    def _describe_users(self, version: str) -> Iterator[bytes]:
         """etcd 3.4 has no AuthStatus, so only the names are compared."""
-        is_old = self._version.startswith("3.4.")
+        is_old = version.startswith("3.4.")
         for method in ("UserList", "RoleList") if is_old else ("AuthStatus",):
             request = getattr(etcdrpc, f"Auth{method.removeprefix('Auth')}Request")()
             answer = self._call_member("Auth", method, request)
@@ -132,3 +131,8 @@ class ChangeStream:
             failure = self._session.translate(details, error.code().name)
         finally:
             self.error = failure
+
+
+def _count_other_entries(status: Any) -> int:
+    """Count the Raft entries that made no revision."""
+    return int(status.raftIndex - status.header.revision)

@@ -343,10 +343,11 @@ def test_a_user_who_is_added_while_the_users_are_read_is_noticed(
 ):
     describe = ChangeStream._describe_users
 
-    def describe_and_add(stream):
-        yield from describe(stream)
-        etcd.etcdctl("user", "add", "app:secret")
+    def describe_and_add(stream, version):
+        yield from describe(stream, version)
+        etcd.etcdctl("user", "add", f"app{len(seen)}:secret")
 
+    seen = []
     with running_etcd(tmp_path, line=line, tls=has_auth, flags=files.FAST) as etcd:
         if has_auth:
             etcd.enable_auth()
@@ -356,11 +357,11 @@ def test_a_user_who_is_added_while_the_users_are_read_is_noticed(
             recording.prepare_session(cluster)(b"") as session,
             closing(ChangeStream(session, 1, is_duplex=False)) as stream,
         ):
-            stream.read_users()
             with monkeypatch.context() as patch:
                 patch.setattr(ChangeStream, "_describe_users", describe_and_add)
-                assert (before := stream.read_users())
-            assert stream.read_users() not in {None, before}
+                seen.extend(stream.read_users() for _ in range(4))
+            seen.append(stream.read_users())
+            assert len(set(seen) - {None}) == 5
             assert stream.read_users() is None
 
 
