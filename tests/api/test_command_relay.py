@@ -136,9 +136,6 @@ def prompted(remote, **variables):
                 shown = ""
                 while QUESTION not in shown:
                     shown += process.stdout.read(1) or pytest.fail(shown)
-                # Python misses a signal that arrives just before it reads stdin.
-                call = Path(f"/proc/{process.pid}/syscall")
-                until(lambda: call.read_text().split()[1:2] == ["0x0"])
                 yield process, lambda text: os.write(keyboard, text)
             finally:
                 process.kill()

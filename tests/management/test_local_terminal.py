@@ -6,6 +6,7 @@ import pty
 import signal
 import sys
 import threading
+import tty
 from pathlib import Path
 
 import pytest
@@ -22,7 +23,10 @@ def target(tmp_path):
 @pytest.fixture
 def keyboard(monkeypatch):
     user_side, program_side = pty.openpty()
-    with os.fdopen(user_side, "wb", 0) as keys, os.fdopen(program_side) as stdin:
+    with (
+        os.fdopen(user_side, "wb", 0) as keys,
+        os.fdopen(program_side, encoding="utf-8") as stdin,
+    ):
         monkeypatch.setattr(sys, "stdin", stdin)
         yield keys
 
@@ -31,6 +35,13 @@ def test_lines_that_are_typed_ahead_and_ctrl_d_are_read(keyboard):
     keyboard.write(b"one\ntwo\n\x04")
 
     assert [LocalTerminal().read_line() for _ in range(3)] == ["one\n", "two\n", ""]
+
+
+def test_lines_that_arrive_together_are_read_one_by_one(keyboard):
+    tty.setcbreak(sys.stdin)  # as a shell's line editor does
+    keyboard.write("一\ntwo\n".encode())
+
+    assert [LocalTerminal().read_line() for _ in range(2)] == ["一\n", "two\n"]
 
 
 def test_ctrl_c_that_does_not_interrupt_the_read_ends_the_prompt(keyboard):

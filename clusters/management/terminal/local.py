@@ -30,18 +30,28 @@ _SIGNAL_CHECK_SECONDS = 0.2
 def read_input_line() -> str:
     """Read a line of standard input, in the encoding that a redirected file marks."""
     stream = sys.stdin
-    if not isinstance(stream, io.TextIOWrapper):
-        return stream.readline()
-    if stream.isatty():
-        # A signal that arrives just before a blocking read is handled only after it.
-        while not select.select([stream], [], [], _SIGNAL_CHECK_SECONDS)[0]:
-            pass
-    else:
+    if isinstance(stream, io.TextIOWrapper):
+        if stream.isatty():
+            return _read_typed_line(stream.fileno()).decode(stream.encoding, "replace")
         peek = getattr(stream.buffer, "peek", None)
         encoding = get_marked_encoding(peek(4)) if peek else "utf-8"
         if encoding != "utf-8":
             stream.reconfigure(encoding=encoding, errors="replace")
     return stream.readline()
+
+
+def _read_typed_line(terminal: int) -> bytes:
+    """Python handles a signal that arrives just before a blocking read only after it.
+
+    So this waits with a timeout. It buffers nothing, because `select` would not see it.
+    """
+    line = bytearray()
+    while not line.endswith(b"\n"):
+        if select.select([terminal], [], [], _SIGNAL_CHECK_SECONDS)[0]:
+            if not (byte := os.read(terminal, 1)):
+                break
+            line += byte
+    return bytes(line)
 
 
 class LocalTerminal:
