@@ -336,12 +336,15 @@ def test_interrupted_download_keeps_the_earlier_file(server, tmp_path):
 
 def test_a_second_ctrl_c_does_not_wait_for_a_frozen_panel(server, monkeypatch):
     thawed, respond = threading.Event(), ScriptedPanel.do_POST
+    pauses = iter([0])
 
     def freeze_at_the_input(handler):
         if not server.received:
             return respond(handler)
-        signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
-        return thawed.wait()
+        # Python misses a signal that arrives just before it waits for the response.
+        while not thawed.wait(next(pauses, 10)):
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+        return None
 
     with monkeypatch.context() as patch:
         patch.setattr(ScriptedPanel, "do_POST", freeze_at_the_input)
