@@ -1,4 +1,8 @@
-"""Files that exist only in memory, for private keys that must be passed as a path."""
+"""Files that exist only in memory, for private keys that must be passed as a path.
+
+This calls the C library, because a Python that was built for an old glibc, such as
+conda's, lacks `os.memfd_create`.
+"""
 
 import ctypes
 import os
@@ -21,13 +25,16 @@ def create_memory_file(name: str, text: str) -> tuple[int, Path]:
     descriptor = _load_libc().memfd_create(name.encode(), _MFD_CLOEXEC)
     if descriptor < 0:
         raise OSError(number := ctypes.get_errno(), os.strerror(number))
-    os.fchmod(descriptor, 0o600)
-    with open(descriptor, "w", encoding="utf-8", closefd=False) as file:
-        file.write(text)
+    try:
+        os.fchmod(descriptor, 0o600)
+        with open(descriptor, "w", encoding="utf-8", closefd=False) as file:
+            file.write(text)
+    except BaseException:
+        os.close(descriptor)
+        raise
     return descriptor, _OWN_DESCRIPTORS.resolve() / str(descriptor)
 
 
 @cache
 def _load_libc() -> ctypes.CDLL:
-    """A Python that was built for an old glibc, as conda's, lacks `os.memfd_create`."""
     return ctypes.CDLL(None, use_errno=True)
