@@ -18,7 +18,7 @@ from clusters.core.cluster_finding import (
 )
 from clusters.core.epochs import PanelState
 from clusters.core.health.stopped import IS_STOPPED
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 
 NO_OFFSITE, FAILED_TEST = "no_offsite_backup", "backup_verification_failed"
 SAS_EXPIRING = "sas_expiring"
@@ -47,8 +47,20 @@ _BACKUP_GRACE = _HOUR
 _NEW_DESTINATION_GRACE = 300
 # Workers take turns at the check, so one with another folder shows up only at times.
 FOREIGN_FOLDER_SHOWN = 300
-# A panel that may make no changes does none of this work.
-_OVERDUE_WORK = {"backup_overdue", "change_log_lag", "change_log_copy", "copy_overdue"}
+# A panel that may make no changes causes these findings, and refuses these remedies.
+_OVERDUE_CODES = {
+    "backup_overdue",
+    "change_log_copy",
+    "change_log_lag",
+    "copy_overdue",
+    drills.OVERDUE,
+}
+_REFUSED_KINDS = {
+    RemedyKind.DRILL_CLUSTER,
+    RemedyKind.REPAIR_DESTINATION,
+    RemedyKind.SNAPSHOT_CLUSTER,
+    RemedyKind.VERIFY_SNAPSHOT,
+}
 _CHECK_LINK = Remedy(
     text=say("Check the link to the destination and the panel's worker."),
     kind=RemedyKind.LIST_DESTINATIONS,
@@ -128,18 +140,29 @@ def judge_backups(facts: BackupFacts) -> list[Finding]:
     found += (
         one for destination in facts.destinations for one in _copies(facts, destination)
     )
-    if cause := facts.panel.cause:
-        remedies = (Remedy(text=facts.panel.advice),)
-        found = [
-            replace(one, cause=cause, remedies=remedies)
-            if one.code in _OVERDUE_WORK
-            else one
-            for one in found
-        ]
     if facts.offsite:
         failed = next((one for one in found if one.code == "backup_failed"), None)
         found += _offsite(facts, facts.offsite, failed)
-    return found
+    return [advise_takeover(one, facts.panel) for one in found]
+
+
+def judge_cluster_drills(facts: BackupFacts) -> list[Finding]:
+    found = drills.judge_drills(facts.name, facts.drills, facts.now)
+    return [advise_takeover(one, facts.panel) for one in found]
+
+
+def advise_takeover(finding: Finding, panel: PanelState) -> Finding:
+    """Make the takeover the first remedy, if the finding cannot end without one."""
+    if panel.may_make_changes:
+        return finding
+    if finding.code in _OVERDUE_CODES:
+        remedy = Remedy(text=panel.advice)
+        return replace(finding, cause=panel.cause, remedies=(remedy,))
+    is_damage = finding.code == damaged_copies.FAULTY_COPIES
+    if is_damage or finding.remedies[0].kind in _REFUSED_KINDS:
+        remedy = Remedy(text=join_sentences(panel.cause, panel.advice))
+        return replace(finding, remedies=(remedy, *finding.remedies))
+    return finding
 
 
 def is_verification_old(taken_at: float, now: float) -> bool:

@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from clusters.core.advice.backups import NO_OFFSITE, judge_backups
-from clusters.core.advice.drills import describe_pass, judge_drills
+from clusters.core.advice.backups import NO_OFFSITE, judge_backups, judge_cluster_drills
+from clusters.core.advice.drills import describe_pass
 from clusters.core.advice.panel_archive import judge_archives
 from clusters.core.checkup.exposure import is_exposed
 from clusters.core.checkup.facts import ClusterFacts
@@ -30,9 +30,8 @@ def check_backups(facts: ClusterFacts) -> Results:
 
 def check_drills(facts: ClusterFacts) -> Results:
     """Yield the most urgent finding, with the other destinations as its evidence."""
-    drills = facts.backups.drills
-    passes = tuple(filter(None, map(describe_pass, drills)))
-    if found := judge_drills(facts.name, drills, facts.now):
+    passes = tuple(filter(None, map(describe_pass, facts.backups.drills)))
+    if found := judge_cluster_drills(facts.backups):
         evidence = (*(one.summary for one in found[1:]), *passes)
         yield replace(
             found[0], evidence=evidence, subject=tuple(f.subject for f in found)

@@ -10,9 +10,8 @@ from dataclasses import dataclass
 
 from django.db.models import Q
 
-from clusters.core.advice.backups import judge_backups
+from clusters.core.advice.backups import judge_backups, judge_cluster_drills
 from clusters.core.advice.certificates import judge_certificates
-from clusters.core.advice.drills import judge_drills
 from clusters.core.cluster_finding import Finding, RemedyKind, build_warning
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
@@ -105,7 +104,7 @@ def _certificates(clusters: Sequence[Cluster]) -> WarningIterator:
 def _backups(clusters: Sequence[Cluster]) -> WarningIterator:
     for cluster, backups in load_backups(clusters, all_destinations()):
         yield from ((cluster, one) for one in judge_backups(backups))
-        drills = judge_drills(cluster.name, backups.drills, backups.now)
+        drills = judge_cluster_drills(backups)
         yield from ((cluster, one) for one in drills if one.label)
 
 

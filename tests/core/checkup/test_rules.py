@@ -11,8 +11,11 @@ from clusters.core.advice.backups import (
     Event,
     Offsite,
     judge_backups,
+    judge_cluster_drills,
 )
 from clusters.core.advice.certificates import CertificateFacts, judge_certificates
+from clusters.core.advice.damaged_copies import DamagedCopy
+from clusters.core.advice.drills import DrillFacts
 from clusters.core.advice.evidence import (
     Certificate,
     Evidence,
@@ -23,6 +26,7 @@ from clusters.core.advice.host_disks import DiskFacts
 from clusters.core.advice.load import LoadFacts
 from clusters.core.advice.panel_archive import ArchiveFacts
 from clusters.core.advice.space_facts import SpaceFacts
+from clusters.core.backups.drill_schedule import DrillSchedule
 from clusters.core.checkup.facts import (
     ClusterFacts,
     MemberFacts,
@@ -32,6 +36,7 @@ from clusters.core.checkup.results import ItemCode
 from clusters.core.checkup.rules import RULES, run_checkup
 from clusters.core.clock import DAY
 from clusters.core.cluster_finding import Severity
+from clusters.core.epochs import PanelState
 from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.etcd.v2_keys import V2Usage
 from clusters.core.migration.options import read_options
@@ -443,3 +448,38 @@ def test_the_advice_on_a_gap_changes_with_the_next_snapshot(age, advice):
     found = judge_backups(backups(gap=Event(NOW - 60), newest=NOW - age))
     (gap,) = (one for one in found if one.code == "change_log_gap")
     assert advice in str(gap.remedies[0].text)
+
+
+@pytest.mark.parametrize(
+    "panel", [PanelState(awaits_takeover=True), PanelState(epoch=1, seen_epoch=2)]
+)
+def test_a_panel_that_makes_no_changes_advises_the_takeover_first(panel):
+    old, copies = NOW - 20 * DAY, {"u": [DamagedCopy(destination="nas", path="u/a")]}
+    nas = DestinationFacts(
+        name="nas", late_changes=["u"], newer_keys=["u"], damaged=copies
+    )
+    facts = backups(
+        uuid="u",
+        newest=old,
+        due_for_copy=old,
+        recorded=Event(old),
+        failure=Event(old + 60, say("The disk was full.")),
+        destinations=[nas],
+        drills=[DrillFacts(destination="nas", schedule=DrillSchedule(since=old))],
+        panel=panel,
+    )
+
+    found = {f.code: f for f in (*judge_backups(facts), *judge_cluster_drills(facts))}
+
+    assert "take-over" not in str(found.pop("key_copy_newer").advice)
+    assert all(str(one.advice).endswith("panel take-over") for one in found.values())
+    for code in ("backup_failed", "faulty_copies", "no_offsite_backup"):
+        assert found[code].cause != panel.cause
+        assert len(found.pop(code).remedies) == 2  # its own follows
+    assert {code for code, one in found.items() if one.cause == panel.cause} == {
+        "backup_overdue",
+        "change_log_copy",
+        "change_log_lag",
+        "copy_overdue",
+        "drill_overdue",
+    }

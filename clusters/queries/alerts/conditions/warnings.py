@@ -14,6 +14,7 @@ from django.db.models import Q, QuerySet
 from clusters.core.advice.backups import (
     FAILED_TEST,
     SAS_EXPIRING,
+    advise_takeover,
     expiring_sas,
     failing_destination,
 )
@@ -35,6 +36,7 @@ from clusters.core.health.status import ClusterState
 from clusters.core.text import Text, say
 from clusters.models import Cluster, SupersededMember
 from clusters.models.db.compiled import compiled_once
+from clusters.models.guards.panel_state import get_panel_state
 from clusters.models.operation import OperationKind
 from clusters.queries.advice.backups import (
     all_destinations,
@@ -241,7 +243,8 @@ def _report_damaged_copies(context: Context) -> None:
     for name, by_cluster in group_own_damage(destinations).items():
         known = (copy for own in by_cluster.values() for copy in own)
         if copies := [one for one in known if one.is_lost or name not in failing]:
-            cause, do = _describe([judge_damaged_copies(copies)])
+            damage = advise_takeover(judge_damaged_copies(copies), get_panel_state())
+            cause, do = _describe([damage])
             affected = (one for one in context.clusters if str(one.pk) in by_cluster)
             condition = Condition(
                 rule=_ATTENTION,
