@@ -35,8 +35,8 @@ _LOGIN_SECONDS = (1.5, 5.0)
 _CACHED_TOKEN_READ_SECONDS = 5.0
 _REQUIRED_ROLE = "root"
 _READS = ("Range", "HashKV", "Status", "MemberList")
-# Up to etcd 3.6, each attempt is a Raft entry, even a rejected one. They are therefore
-# sent with the token at once, if an earlier call needed it.
+# Each call of these methods is a Raft entry, even a rejected one. If an earlier call
+# needed the token, the first attempt therefore has it too.
 _RAFT_READS = ("/AuthStatus", "/UserList", "/RoleList")
 # etcd 3.3 sends the last two, and without a status code.
 _UNKNOWN_CALLER_MESSAGES = (

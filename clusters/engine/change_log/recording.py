@@ -393,11 +393,11 @@ class Recording:
         return segment.until + seconds + _MERGE_GRACE_SECONDS if is_held else 0
 
     def _note_users(self, users: int | None) -> None:
+        """Ask for a base snapshot, also if the earlier users are unknown."""
         if users is None or users == self._row.users:
             return
         with database_slot():
-            is_change = int(bool(self._row.users))
-            self._renew(users=users, base_number=F("base_number") + is_change)
+            self._renew(users=users, base_number=F("base_number") + 1)
             self._row.users = users
             start_base_snapshot(self._own.get())
 

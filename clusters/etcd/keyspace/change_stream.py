@@ -42,7 +42,7 @@ class ChangeStream:
         self._session = session
         self._messages: deque[tuple[float, bytes]] = deque()
         self._taken_bytes = 0
-        self._other_entries: int | None = None
+        self._other_entries: int | None = None  # None makes `read_users` ask etcd
         self._is_closed = threading.Event()
         key, end = prefix_range(prefix)
         create = {"key": key, "range_end": end, "start_revision": revision}
@@ -78,18 +78,21 @@ class ChangeStream:
     def read_users(self) -> int | None:
         """Return a checksum of the users' state; None if it is unchanged or unknown.
 
-        etcd answers through a Raft entry. It is therefore asked only if there were
-        entries that made no revision, so an idle cluster stays idle.
+        Each request is a Raft entry. So that an idle cluster stays idle, etcd is asked
+        again only after an entry that made no revision, or one during the last read.
         """
         with suppress(BackendError):  # snapshots report a user who is not root
             before = self._read_status()
             if _count_other_entries(before) != self._other_entries:
                 answers = list(self._describe_users(before.version))
                 after = self._read_status()
-                # Each answer took one entry. A further one may be a later change.
-                is_current = after.raftIndex - before.raftIndex <= len(answers)
+                has_only_own_entries = (
+                    after.raftIndex - before.raftIndex <= len(answers)
+                    # Behind a proxy, another member may have answered.
+                    and after.raftAppliedIndex >= before.raftIndex
+                )
                 self._other_entries = (
-                    _count_other_entries(after) if is_current else None
+                    _count_other_entries(after) if has_only_own_entries else None
                 )
                 return zlib.crc32(b"".join(answers))
         return None

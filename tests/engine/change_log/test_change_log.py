@@ -1,5 +1,6 @@
 """Continuous backup of a real etcd: recording, gaps, verification and restores."""
 
+import itertools
 import random
 import re
 import shutil
@@ -336,18 +337,32 @@ def test_a_change_of_users_leads_to_a_snapshot_over_tls_with_a_password(
     assert run.find_base(2) == run.bases[1]
 
 
+def test_a_user_who_is_added_before_the_users_could_be_read_leads_to_a_snapshot(
+    tmp_path, finish, monkeypatch
+):
+    with running_etcd(tmp_path, flags=files.FAST) as etcd:
+        log = Log(finish, store_external("prod", etcd.settings))
+        read_users = ChangeStream.read_users
+        monkeypatch.setattr(ChangeStream, "read_users", lambda _: None)
+        with log.recording():
+            log.take_base()
+            etcd.etcdctl("user", "add", "app:secret")
+            monkeypatch.setattr(ChangeStream, "read_users", read_users)
+            log.take_base()
+    assert len(log.window.runs[0].bases) == 2
+
+
 @pytest.mark.parametrize("has_auth", [False, True])
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
 def test_a_user_who_is_added_while_the_users_are_read_is_noticed(
     line, has_auth, tmp_path, monkeypatch
 ):
-    describe = ChangeStream._describe_users
+    describe, numbers = ChangeStream._describe_users, itertools.count()
 
     def describe_and_add(stream, version):
         yield from describe(stream, version)
-        etcd.etcdctl("user", "add", f"app{len(seen)}:secret")
+        etcd.etcdctl("user", "add", f"app{next(numbers)}:secret")
 
-    seen = []
     with running_etcd(tmp_path, line=line, tls=has_auth, flags=files.FAST) as etcd:
         if has_auth:
             etcd.enable_auth()
@@ -359,7 +374,7 @@ def test_a_user_who_is_added_while_the_users_are_read_is_noticed(
         ):
             with monkeypatch.context() as patch:
                 patch.setattr(ChangeStream, "_describe_users", describe_and_add)
-                seen.extend(stream.read_users() for _ in range(4))
+                seen = [stream.read_users() for _ in range(4)]
             seen.append(stream.read_users())
             assert len(set(seen) - {None}) == 5
             assert stream.read_users() is None
