@@ -5,6 +5,7 @@ import uuid
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from datetime import timedelta
+from itertools import dropwhile
 from typing import ClassVar, Self, cast
 
 from django.db import models, transaction
@@ -261,6 +262,7 @@ def select_bases(
             Manifest.from_json(row.manifest).history_start,
             row.key in lost,
             "" if "change_log" in row.manifest else row.manifest["cluster_id"],
+            row.manifest.get("change_log", ""),
         )
         for row in rows
         if "change_log" in row.manifest
@@ -271,6 +273,19 @@ def select_bases(
         or not (verification := row.manifest.get("proof"))
         or verification.get("sound")
     )
+
+
+def may_have_later_users(source: Manifest) -> bool:
+    """Return whether a new base was requested between this base and the next one."""
+    if not (log := get_log(source.change_log)):
+        return False
+    bases = (base for base in load_bases(source.cluster_uuid) if base.log == log)
+    following = dropwhile(lambda base: base.key != source.key, bases)
+    tags = [base.tag for base in following if not base.is_lost]
+    tags += (
+        row.base_tag for row in ChangeRecorder.of(source.cluster_uuid).filter(log=log)
+    )
+    return any(tag != source.change_log for tag in tags[:2])
 
 
 def find_segments(source: Manifest, revision: int) -> list[Segment] | None:

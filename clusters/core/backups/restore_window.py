@@ -20,6 +20,8 @@ from clusters.core.backups.change_log import (
 MAX_UNTIMED_SECONDS = 15
 # A longer time without a file is an outage without changes, or a jump of the clock.
 _MAX_SILENCE_SECONDS = 2 * PERIOD_SECONDS
+# A program that adds users all day must not multiply the snapshots without a limit.
+_MAX_KEPT_CHANGES = 24
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -28,7 +30,8 @@ class BaseSnapshot:
 
     If it `is_lost`, its file and all of its copies are known to be damaged. The first
     snapshot of the cluster with the ID `restored_id` has no `log` if it was taken
-    before the recorder noticed the restore.
+    before the recorder noticed the restore. The `tag` changes with the cluster's users
+    or version, which the log does not record.
     """
 
     log: str
@@ -39,6 +42,7 @@ class BaseSnapshot:
     history_start: int = 0
     is_lost: bool = False
     restored_id: str = ""
+    tag: str = ""
 
 
 @dataclass(eq=False, slots=True)
@@ -62,6 +66,15 @@ class Run:
     @property
     def intact_bases(self) -> list[BaseSnapshot]:
         return [base for base in self.bases if not base.is_lost]
+
+    @property
+    def bases_after_changes(self) -> list[BaseSnapshot]:
+        """Return the first base of each later tag that is in effect during the run."""
+        pairs = pairwise(self.intact_bases)
+        firsts = [base for before, base in pairs if base.tag != before.tag]
+        since = min(one.since for one in self.segments)
+        earlier = [base for base in firsts if base.at <= since]
+        return earlier[-1:] + [base for base in firsts if base.at > since]
 
     def find_base(self, revision: int, at: float = 0) -> BaseSnapshot | None:
         """Return the last snapshot before a revision and time, for its users.
@@ -199,9 +212,15 @@ class RestoreWindow:
 
     @property
     def base_keys(self) -> set[str]:
-        """Return what retention must keep: each run's first and first intact base."""
+        """Return what the ranges depend on: each run's first and first intact base."""
         firsts = (run.bases[:1] + run.intact_bases[:1] for run in self.runs)
         return {base.key for own in firsts for base in own}
+
+    @property
+    def retained_keys(self) -> set[str]:
+        """Return what must not expire, also for the users and version of each time."""
+        changes = [base.key for run in self.runs for base in run.bases_after_changes]
+        return self.base_keys | set(changes[-_MAX_KEPT_CHANGES:])
 
     def find_run(self, log: str, revision: int, base: str = "") -> Run | None:
         """Without a `log`, search the runs that have the snapshot `base`."""

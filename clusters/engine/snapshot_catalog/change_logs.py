@@ -119,6 +119,10 @@ class LogRetention:
     def base_keys(self) -> set[str]:
         return {key for one in self._bases for key in load_window(one).base_keys}
 
+    @property
+    def retained_keys(self) -> set[str]:
+        return {key for one in self._bases for key in load_window(one).retained_keys}
+
     def expire(self) -> None:
         """Delete what precedes the last base snapshot before each cluster's window."""
         schedules = SnapshotSchedule.objects.all() if self._bases else ()

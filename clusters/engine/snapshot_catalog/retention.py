@@ -57,7 +57,7 @@ def apply_retention(
     Change logs are shortened first. Their bases and `undecided` do not expire, and
     nothing does while the `clock` says to wait.
     """
-    now, kept = timezone.now(), {*undecided, *logs.base_keys}
+    now, kept = timezone.now(), {*undecided, *logs.retained_keys}
     expired = {
         one.key
         for row in SnapshotSchedule.objects.filter(is_stale=False)

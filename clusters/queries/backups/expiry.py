@@ -44,7 +44,7 @@ def explain_overdue(
     now = timezone.now()
     overdue = [row for row in rows if row.key in expiry and expiry[row.key] <= now]
     recorded = {row.cluster_uuid for row in overdue if row.manifest.get("change_log")}
-    bases = {key for cluster in recorded for key in load_window(cluster).base_keys}
+    bases = {key for cluster in recorded for key in load_window(cluster).retained_keys}
     return {
         row.key: say("kept for continuous backup")
         if row.key in bases

@@ -26,6 +26,7 @@ from clusters.core.errors import NotFoundError, Problem, SpecError, field_error
 from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 from clusters.models import Cluster, Installation, Snapshot
 from clusters.models.backups.history import load_history
+from clusters.models.change_log import may_have_later_users
 from clusters.models.db.clock import database_now
 from clusters.models.snapshot import of_last_cluster
 from clusters.queries.backups.lease_preview import preview_contents
@@ -42,6 +43,10 @@ _MAX_REVISION = 2**63 - 2
 
 _CURRENT_USERS = say("Users and roles are the current ones.")
 _SNAPSHOT_USERS = say("Users and roles are those of the source snapshot.")
+_OUTDATED_USERS = say(
+    "Users and roles are those of the source snapshot. They may have changed between "
+    "that snapshot and the requested moment."
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -262,6 +267,8 @@ def describe_point(point: Choice, target: PointInTimeTarget) -> PointInTimePrevi
         elif point.source.revision == point.revision:
             source = say("The snapshot of {when} UTC has that data.", when=when)
             users = []
+        if point.at > point.source.timestamp + 1 and may_have_later_users(point.source):
+            users = [_OUTDATED_USERS]
     cluster, later = target.cluster, (*_warnings(point), leases)
     return PointInTimePreview(
         keys_afterwards=keys,

@@ -214,7 +214,7 @@ def _snapshots_to_delete(name: str, rule: RetentionRule) -> tuple[SnapshotRow, .
     lost = find_lost_keys(snapshots)
     taken = [row.to_retention_entry(is_lost=row.key in lost) for row in snapshots]
     keys = [one.key for one in select_expired(taken, rule, timezone.now().timestamp())]
-    bases = load_window(str(cluster.pk)).base_keys
+    bases = load_window(str(cluster.pk)).retained_keys
     return snapshot_rows(snapshots.filter(key__in=set(keys) - bases))
 
 

@@ -74,3 +74,17 @@ def test_a_repeated_catch_up_brings_no_later_write_forward():
     catch_up_and_later_write = Segment(LOG, 6, 1014, 12, 1100, 1120)
     *_, after = list_ranges([merge(PARTS), catch_up_and_later_write])
     assert after == (1100, 1120, 11, 12)
+
+
+def test_the_first_base_after_each_of_the_last_24_changes_is_retained():
+    bases = [
+        BaseSnapshot(LOG, 1, at, at, str(at), tag=str(at // 2))
+        for at in range(990, 1060)
+    ]
+
+    def list_retained(last):
+        window = RestoreWindow(PARTS, [base for base in bases if base.at <= last])
+        return sorted(map(int, window.retained_keys))
+
+    assert list_retained(1005) == [990, 1000, 1002, 1004]  # the log begins at 1000
+    assert list_retained(1059) == [990, *range(1012, 1060, 2)]

@@ -43,6 +43,7 @@ from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.steps import restore as restore_steps
 from clusters.etcd.compat import etcdrpc
 from clusters.etcd.keyspace.change_stream import ChangeStream
+from clusters.etcd_files.snapshot_users import read_auth_state
 from clusters.models import (
     ChangeRecorder,
     ChangeSegment,
@@ -335,6 +336,41 @@ def test_a_change_of_users_leads_to_a_snapshot_over_tls_with_a_password(
             log.reach(2)
     (run,) = log.window.runs
     assert run.find_base(2) == run.bases[1]
+
+
+def test_each_time_keeps_its_users_after_later_snapshots(tmp_path, finish):
+    def await_recorded_time():
+        """Return a time that a snapshot's rounding cannot confuse with another."""
+        at = int(timezone.now().timestamp()) + 2
+        until(lambda: log.row.confirmed_at > at + 1)
+        return datetime.fromtimestamp(at, UTC).isoformat()
+
+    def is_uncertain(at):
+        notes = preview_point_in_time(ACTOR, "prod", at=at).notes
+        return any("may have changed" in note for note in notes)
+
+    with running_etcd(tmp_path, flags=files.FAST) as etcd:
+        log, times = Log(finish, store_external("prod", etcd.settings)), []
+        actions.change_schedule(ACTOR, "prod", {"hourly": 0, "daily": 0, "weekly": 0})
+        with log.recording():
+            for number, user in enumerate(["", "ann", "bob"]):
+                if user:
+                    etcd.etcdctl("user", "add", f"{user}:secret")
+                log.take_base()
+                etcd.etcdctl("put", "key", user)
+                log.reach(2 + number)
+                times.append(await_recorded_time())
+            log.take_snapshot()
+            log.catalog.maintain()
+            assert [is_uncertain(at) for at in times] == [True, True, False]
+            written = [log.write(at=at) for at in times]
+            etcd.etcdctl("user", "add", "eve:secret")  # its snapshot has to wait
+            until(lambda: not log.row.has_current_base())
+            assert is_uncertain(await_recorded_time())
+
+    paths = (log.catalog.folder.root / f"{row.key}.db" for row in written)
+    users = [set(read_auth_state(path).users) for path in paths]
+    assert users == [set(), {"ann"}, {"ann", "bob"}]
 
 
 def test_a_user_who_is_added_before_the_users_could_be_read_leads_to_a_snapshot(
