@@ -3,10 +3,10 @@
 import argparse
 import os
 import sys
-from getpass import getpass
 from pathlib import Path
 
 from clusters.core.byte_order import without_mark
+from clusters.management.terminal.keyboard import getpass
 from etcdpanel.remote.connection import Connection
 from etcdpanel.remote.errors import usage_error
 from etcdpanel.remote.selection import environment_target, has_local_home

@@ -10,7 +10,6 @@ import tempfile
 import time
 from collections.abc import Generator, Iterable, Iterator, Mapping
 from contextlib import closing, suppress
-from getpass import getpass
 from pathlib import Path
 from typing import IO, Any
 
@@ -22,9 +21,8 @@ from clusters.management.terminal.interface import (
     STANDARD_INPUT,
     PathStatus,
 )
+from clusters.management.terminal.keyboard import getpass, read_typed_line
 from clusters.management.terminal.transfer_bar import with_progress
-
-_SIGNAL_CHECK_SECONDS = 0.2
 
 
 def read_input_line() -> str:
@@ -32,26 +30,12 @@ def read_input_line() -> str:
     stream = sys.stdin
     if isinstance(stream, io.TextIOWrapper):
         if stream.isatty():
-            return _read_typed_line(stream.fileno()).decode(stream.encoding, "replace")
+            return read_typed_line(stream.fileno()).decode(stream.encoding, "replace")
         peek = getattr(stream.buffer, "peek", None)
         encoding = get_marked_encoding(peek(4)) if peek else "utf-8"
         if encoding != "utf-8":
             stream.reconfigure(encoding=encoding, errors="replace")
     return stream.readline()
-
-
-def _read_typed_line(terminal: int) -> bytes:
-    """Python handles a signal that arrives just before a blocking read only after it.
-
-    So this waits with a timeout. It buffers nothing, because `select` would not see it.
-    """
-    line = bytearray()
-    while not line.endswith(b"\n"):
-        if select.select([terminal], [], [], _SIGNAL_CHECK_SECONDS)[0]:
-            if not (byte := os.read(terminal, 1)):
-                break
-            line += byte
-    return bytes(line)
 
 
 class LocalTerminal:
