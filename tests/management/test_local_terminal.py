@@ -1,6 +1,7 @@
 """Reading a terminal, and writing to a file that cannot be replaced by another."""
 
 import errno
+import io
 import os
 import pty
 import signal
@@ -12,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from clusters.management.terminal.local import LocalTerminal
+from tests.management.conftest import FakeTerminal
 
 
 @pytest.fixture
@@ -65,6 +67,27 @@ def test_ctrl_c_that_does_not_interrupt_the_read_ends_the_prompt(keyboard):
     user.join()
 
     assert not was_waiting
+
+
+def test_ctrl_d_ends_the_line_of_a_question(keyboard, monkeypatch):
+    monkeypatch.setattr(sys, "stderr", screen := FakeTerminal())
+    keyboard.write(b"one\n\x04")
+
+    LocalTerminal().read_line()
+    assert screen.getvalue() == ""
+    LocalTerminal().read_line()
+    assert screen.getvalue() == "\n"
+
+
+@pytest.mark.parametrize(("stream", "shown"), [(FakeTerminal, "\n"), (io.StringIO, "")])
+def test_ctrl_c_ends_the_line_only_on_a_terminal(keyboard, monkeypatch, stream, shown):
+    monkeypatch.setattr(sys, "stderr", screen := stream())
+    monkeypatch.setattr("select.select", lambda *_: signal.raise_signal(signal.SIGINT))
+
+    with pytest.raises(KeyboardInterrupt):
+        LocalTerminal().read_line()
+
+    assert screen.getvalue() == shown
 
 
 def test_file_in_a_read_only_folder_is_overwritten(target, monkeypatch):

@@ -30,12 +30,22 @@ def read_input_line() -> str:
     stream = sys.stdin
     if isinstance(stream, io.TextIOWrapper):
         if stream.isatty():
-            return read_typed_line(stream.fileno()).decode(stream.encoding, "replace")
+            return _read_answer(stream.fileno()).decode(stream.encoding, "replace")
         peek = getattr(stream.buffer, "peek", None)
         encoding = get_marked_encoding(peek(4)) if peek else "utf-8"
         if encoding != "utf-8":
             stream.reconfigure(encoding=encoding, errors="replace")
     return stream.readline()
+
+
+def _read_answer(terminal: int) -> bytes:
+    line = b""
+    try:
+        line = read_typed_line(terminal)
+    finally:
+        if not line.endswith(b"\n") and sys.stderr.isatty():  # after Ctrl-C or Ctrl-D
+            sys.stderr.write("\n")
+    return line
 
 
 class LocalTerminal:
