@@ -1,6 +1,7 @@
 """Django's command-line utility, with hyphenated names and suggestions."""
 
 import gc
+import getpass
 import sys
 from typing import NoReturn
 
@@ -30,9 +31,12 @@ class PanelManagementUtility(ManagementUtility):
         if self.settings_exception is None and self._names_no_app():
             self.exit_unknown_command(subcommand)
         if self.settings_exception is None and name in USER_COMMANDS:
+            from clusters.management.terminal import keyboard
             from clusters.management.user_commands import record_saved_users
 
             record_saved_users()
+            # `createsuperuser` has no method to override for its prompt.
+            getpass.getpass = keyboard.getpass  # type: ignore[assignment]
         if name == "runserver":
             from etcdpanel.runserver import Command
 
@@ -80,6 +84,11 @@ def execute(argv: list[str]) -> int:
         return error.code
     except ImproperlyConfigured as error:
         print_error(str(error))
+        return 1
+    except EOFError:
+        if USER_COMMANDS.keys().isdisjoint(argv[1:2]):
+            raise
+        print_error("The input ended before the answer. Nothing was changed.")
         return 1
     except PermissionError:
         if not (found := home.from_environment()).is_closed():
