@@ -3,6 +3,17 @@
 Django is loaded only when needed, because `etcdpanel run` lives as long as the panel.
 """
 
+# These load inside `main`, where a Ctrl-C prints no traceback.
+__lazy_modules__ = [
+    "clusters.core.command_lookup",
+    "etcdpanel.installation",
+    "etcdpanel.pipes",
+    "etcdpanel.remote.errors",
+    "etcdpanel.up.console",
+    "pathlib",
+    "platform",
+]
+
 import os
 import platform
 import sys
@@ -12,6 +23,7 @@ from clusters.core.command_lookup import is_help_or_noun, resolve_words
 from etcdpanel import __version__
 from etcdpanel.installation import LAUNCHER_COMMANDS
 from etcdpanel.pipes import run_with_streams
+from etcdpanel.remote.errors import INTERRUPTED
 from etcdpanel.up.console import print_error
 
 # A verb before its noun, where the verb alone is a command of the launcher or of Django
@@ -24,11 +36,14 @@ _USE_MAKE_TEST = (
 
 
 def main() -> int:
-    if os.getuid() == 0:
-        from etcdpanel.demote import demote_if_locked_out
+    try:
+        if os.getuid() == 0:
+            from etcdpanel.demote import demote_if_locked_out
 
-        demote_if_locked_out()
-    return run_with_streams(_dispatch)
+            demote_if_locked_out()
+        return run_with_streams(_dispatch)
+    except KeyboardInterrupt:
+        return INTERRUPTED
 
 
 def _dispatch() -> int:  # noqa: PLR0911 (one for each kind of command)
