@@ -112,7 +112,8 @@ def read_new_password(user: str, path: str | None) -> str:
         return text.partition("\n")[0].removesuffix("\r")
     password = read_password(user)
     is_typed = current_terminal().is_interactive()
-    if is_typed and read_hidden(_("Repeat the password: ")) != password:
+    # An empty password, as after Ctrl-D, is refused anyway.
+    if is_typed and password and read_hidden(_("Repeat the password: ")) != password:
         mismatch = say("The two passwords differ.")
         raise SpecError([Problem(field="password", code="mismatch", text=mismatch)])
     return password

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from clusters.management.authentication import read_new_password
 from clusters.management.terminal.local import LocalTerminal
 from tests.management.conftest import FakeTerminal
 
@@ -88,6 +89,18 @@ def test_ctrl_c_ends_the_line_only_on_a_terminal(keyboard, monkeypatch, stream, 
         LocalTerminal().read_line()
 
     assert screen.getvalue() == shown
+
+
+def test_ctrl_d_at_a_new_password_does_not_ask_to_repeat_it(keyboard, monkeypatch):
+    prompts = []
+
+    def press_ctrl_d(prompt):
+        prompts.append(prompt)
+        raise EOFError
+
+    monkeypatch.setattr("clusters.management.terminal.local.getpass", press_ctrl_d)
+
+    assert (read_new_password("zz", None), prompts) == ("", ["Password of zz: "])
 
 
 def test_file_in_a_read_only_folder_is_overwritten(target, monkeypatch):
