@@ -72,6 +72,9 @@ def _resume_background_work() -> None:
     automatic = Operation.objects.filter(via=Via.PANEL, kind__in=READ_ONLY_KINDS)
     automatic.filter(code__in=CODES).delete()
     Destination.objects.update(listed_at=None, next_try_at=None)
+    # The other panel may have merged or deleted files since this one listed them.
+    SnapshotCopy.objects.forget_listings()
+    SegmentCopy.objects.forget_listings()
     # All of them, because the other panel may have begun a CA rotation.
     TlsDelivery.objects.update(due_at=Now(), confirmed_at=None)
 

@@ -59,6 +59,10 @@ class CopyQuerySet[Row: models.Model](models.QuerySet[Row]):
         """Have the next listing judge them again, as if they were new."""
         self.update(is_damaged=False, listed_size=None, refused_at=None)
 
+    def forget_listings(self) -> None:
+        """Let the usable ones be absent from the next listing, without being a loss."""
+        self.usable().update(listed_size=None)
+
 
 class Copy(models.Model):
     """A file at one destination."""

@@ -1,7 +1,7 @@
 """Index, upload, download and delete the segments of change logs at a destination."""
 
 import logging
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
@@ -13,7 +13,7 @@ from django.db.models import QuerySet
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.backups.change_log_destination import ChangeLogDestination
 from clusters.backups.destination_errors import MISSING, is_damage, retry_if_damaged
-from clusters.core.backups.change_log import LOG_DAMAGED
+from clusters.core.backups.change_log import LOG_DAMAGED, Segment
 from clusters.core.errors import BackendError
 from clusters.engine.backups.deletion_order import select_segment_deletions
 from clusters.models import ChangeRecorder, ChangeSegment, Destination
@@ -53,7 +53,7 @@ class SegmentCopier:
     ) -> None:
         """Load `known` before the listing, or a newer copy would be forgotten."""
         found = self._files.list_segments()
-        self._record_absence(known[key] for key in known.keys() - found)
+        self._record_absence((known[key] for key in known.keys() - found), found)
         new = found.keys() - known.keys()
         copies = self._add(new) if new else known
         listed = [(copies[key], found[key]) for key in copies.keys() & found]
@@ -69,7 +69,9 @@ class SegmentCopier:
             is_damaged=False, is_here=False, wanted_here=True
         )
 
-    def _record_absence(self, copies: Iterable[SegmentCopy]) -> None:
+    def _record_absence(
+        self, copies: Iterable[SegmentCopy], listed: Collection[_Key] = ()
+    ) -> None:
         """Keep the copy as damaged if this panel has lost a segment that it once had.
 
         Otherwise it is uploaded again, or another panel has merged or expired it.
@@ -78,7 +80,8 @@ class SegmentCopier:
         for copy in copies:
             row = copy.changesegment
             was_own = row.size and not row.is_foreign and copy.listed_size is not None
-            if not was_own or row.deleted_at or is_here(row) or not may_make_changes():
+            is_needed = was_own and not (row.deleted_at or is_here(row))
+            if not is_needed or not may_make_changes() or _is_merged(row, listed):
                 forgotten.append(row.pk)
             elif copy.is_usable or copy.listed_size != ABSENT:
                 copy.record_check(ABSENT, is_complete=False)
@@ -212,6 +215,13 @@ class SegmentCopier:
 
     def _forget(self, ids: Sequence[int]) -> None:
         self._destination.segments.remove(*ids)
+
+
+def _is_merged(row: ChangeSegment, listed: Collection[_Key]) -> bool:
+    """A previous panel goes on merging until it learns of the takeover."""
+    part = row.segment
+    own = (Segment.parse(name) for uuid, name in listed if uuid == row.cluster_uuid)
+    return any(one.contains(part) for one in own if one)
 
 
 def _record_download(row: ChangeSegment) -> None:

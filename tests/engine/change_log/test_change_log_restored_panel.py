@@ -1,5 +1,6 @@
 """A panel from an old archive warns of a gap only if the change log has one."""
 
+import shutil
 from datetime import timedelta
 from pathlib import Path
 
@@ -9,12 +10,14 @@ from django.db.models import F
 from django.utils import timezone
 
 from clusters import queries
+from clusters.actions import delete_snapshot
 from clusters.actions.backups.panel import backup_panel, restore_panel
 from clusters.actions.takeover import take_over
 from clusters.backups.change_log import ChangeLogFolder
 from clusters.engine import wiring
-from clusters.engine.change_log import recording
-from clusters.models import ChangeRecorder, Destination, Snapshot
+from clusters.engine.change_log import recording, upkeep
+from clusters.engine.snapshot_catalog import change_logs
+from clusters.models import ChangeRecorder, ChangeSegment, Destination, Snapshot
 from clusters.queries.backups.restore_window import restore_window
 from tests.engine.change_log import test_change_log as logs
 from tests.engine.change_log.test_change_log import compact, put, sync, warnings
@@ -173,3 +176,71 @@ def test_a_deleted_base_is_a_gap_only_if_the_window_needs_it(
     sync()
     assert not Snapshot.objects.filter(key=first.key).exists()
     assert (log.row.gap_at is None) == has_expired
+
+
+@pytest.fixture
+def tidy_up(log, keys, write_archive, restore, monkeypatch, tmp_path):
+    """Restore a panel, and let it list the destination.
+
+    Return a function that applies what the previous panel did there afterwards: it
+    recorded two revisions, merged the segments and deleted a snapshot.
+    """
+    monkeypatch.setattr(upkeep, "PERIOD_SECONDS", 10**10)  # all in one period
+    monkeypatch.setattr(change_logs, "READ_GRACE", timedelta(0))
+    copies, earlier, later = (tmp_path / n for n in (f"nas/{log.uuid}", "1", "2"))
+    with log.recording():
+        log.take_base()
+        log.take_snapshot()
+        sync()
+        write_archive()
+        shutil.copytree(copies, earlier)
+        log.reach(put(keys, a="1"))
+        log.reach(put(keys, b="1"))
+    delete_snapshot(ACTOR, Snapshot.objects.get(manifest__reason="manual").pk)
+    ChangeSegment.objects.update(held_until=timezone.now().timestamp() + 60)
+    log.keep_up()
+    restore(takes_over=False)
+    copies.rename(later)
+    earlier.rename(copies)
+    sync()
+
+    def apply(folder=""):
+        before = set((copies / folder).rglob("*"))
+        shutil.rmtree(copies / folder)
+        (later / folder).rename(copies / folder)
+        assert not all(file.exists() for file in before)
+
+    return apply
+
+
+def assert_intact(log, keys):
+    assert not warnings() & {"faulty_copies", "change_log_gap"}
+    last = logs.current(keys)
+    assert [(one.run.start, one.last) for one in log.window.ranges] == [
+        (last - 2, last)
+    ]
+
+
+def test_files_deleted_before_the_takeover_are_not_missing(tidy_up, log, keys):
+    tidy_up()
+    take_over(ACTOR)
+    sync()
+    assert_intact(log, keys)
+
+
+def test_segments_merged_after_the_takeover_are_not_missing(tidy_up, log, keys):
+    take_over(ACTOR)
+    sync()
+    tidy_up("changes")
+    sync()
+    assert_intact(log, keys)
+
+
+@pytest.mark.parametrize("pattern", ["*.db", "changes/*"])
+def test_files_lost_after_the_takeover_are_missing(tidy_up, log, tmp_path, pattern):
+    take_over(ACTOR)
+    sync()
+    for file in (tmp_path / "nas" / log.uuid).glob(pattern):
+        file.unlink()
+    sync()
+    assert "faulty_copies" in warnings()
