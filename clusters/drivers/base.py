@@ -449,6 +449,24 @@ class ListingDriver(Protocol):
         ...
 
 
+class MemberProcess(NamedTuple):
+    """A running etcd, and the volume in `folder` that it was started with."""
+
+    pid: int
+    folder: str
+    volume: ObservedVolume
+    is_in_other_home: bool
+
+
+@runtime_checkable
+class ProcessSearchDriver(Protocol):
+    """A search of all the machine's processes, on hosts whose members are processes."""
+
+    def find_process(self, volume: str, client_port: int) -> MemberProcess | None:
+        """Return a member's process, also if it has no instance on this host."""
+        ...
+
+
 class DiskMeasurement(NamedTuple):
     """The free bytes on the members' disk, and the mean time of a synchronous write."""
 

@@ -12,6 +12,7 @@ from clusters.core.tls.client_files import etcdctl_command
 CODE = "member_lost"
 DATA_REMOVED = "data_removed"
 DATA_UNREADABLE = "data_unreadable"
+OTHER_HOME = "other_home"
 # Causes that make a member's data unusable.
 DATA_LOSS_CAUSES = frozenset(
     {"data_damaged", "already_bootstrapped", "member_was_removed"}
@@ -20,6 +21,11 @@ DATA_LOSS_CAUSES = frozenset(
 REPLACE_ADVICE = say(
     "Replace the member: a new one copies the data from the others. If no other "
     "member serves, recover the cluster."
+)
+OTHER_HOME_TEXT = say("It runs from another home, so this panel cannot manage it.")
+OTHER_HOME_ADVICE = say(
+    "Stop the previous panel, and restore the panel into that home. Or stop that panel "
+    "and its members, and then copy hosts/ from that home to this one."
 )
 
 

@@ -40,6 +40,7 @@ from clusters.drivers.base import (
     UNLOCK_SECONDS,
     Files,
     LaunchSpec,
+    MemberProcess,
     OfflineDatabase,
     OfflineSnapshotSpec,
     ProgressCallback,
@@ -64,6 +65,7 @@ from clusters.drivers.process.relocation import (
     detect_move,
     relocate_flags,
 )
+from clusters.drivers.process.search import search_process
 from clusters.drivers.process.volumes import inspect_volume, is_locked
 from clusters.drivers.releases.availability import published_versions
 from clusters.drivers.releases.binaries import (
@@ -199,6 +201,10 @@ class ProcessDriver:
                 ObservedObject(id=n, name=n, labels=metadata["labels"])
                 for n, metadata in owned
             )
+
+    def find_process(self, volume: str, client_port: int) -> MemberProcess | None:
+        with translate_os_errors(self._root):
+            return search_process(self._volumes, volume, client_port)
 
     def busy_ports(
         self, address: str, ports: Iterable[int], besides: str = ""

@@ -81,6 +81,7 @@ from clusters.engine.health.member_diagnosis import (
     diagnose_down_member,
     diagnose_member_address,
     diagnose_member_data,
+    diagnose_member_home,
 )
 from clusters.engine.health.membership_check import Comparison, check_membership
 from clusters.engine.health.peer_connections import read_active_peers, with_logged_peers
@@ -303,6 +304,7 @@ def evaluate(
             spec, member, observed, is_repair_paused=cluster.is_repair_paused
         )
         facts |= {} if is_newer else data_facts
+        facts |= diagnose_member_home(spec, member, observed, report, driver)
         if member.is_stopped and not report.reachable:
             facts |= _stopped_by_user_facts(row)
         observations.append(Observation(member=row, status=status.value, facts=facts))

@@ -32,11 +32,17 @@ from clusters.core.health.issue import IssueCode
 from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import FROZEN, MemberStatus
 from clusters.core.network.urls import is_loopback
-from clusters.core.observed import ObservedCluster, ObservedInstance, RunState
+from clusters.core.observed import (
+    MemberReport,
+    ObservedCluster,
+    ObservedInstance,
+    RunState,
+)
 from clusters.core.spec import ANY_ADDRESS, ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.drivers.base import Driver
 from clusters.engine.health.threads import network_call
+from clusters.engine.hosts.other_homes import runs_in_other_home
 from clusters.models import Member, Observation
 
 LOG_READ_INTERVAL = timedelta(seconds=30)
@@ -79,6 +85,21 @@ def diagnose_member_data(
         lost_data.CODE,
         lost_data.describe_lost_data(spec, member),
         lost_data.REPLACE_ADVICE,
+    )
+
+
+def diagnose_member_home(
+    spec: ClusterSpec,
+    member: MemberSpec,
+    observed: ObservedCluster,
+    report: MemberReport,
+    driver: Driver,
+) -> MemberHealthFacts:
+    """Return facts for a member that answers from another home, else nothing."""
+    if not (report.reachable and runs_in_other_home(spec, member, observed, driver)):
+        return {}
+    return build_diagnosis(
+        lost_data.OTHER_HOME, lost_data.OTHER_HOME_TEXT, lost_data.OTHER_HOME_ADVICE
     )
 
 

@@ -1,0 +1,113 @@
+"""A panel is restored into a new home while its members run from the old one."""
+
+import shutil
+from contextlib import suppress
+
+import psutil
+import pytest
+from django.core.management import call_command
+
+from clusters import actions, queries
+from clusters.actions.backups.panel import backup_panel, restore_panel
+from clusters.actions.takeover import take_over
+from clusters.core.request import ClusterRequest
+from clusters.disk import read_json
+from clusters.engine import wiring
+from clusters.engine.health import full_check
+from clusters.models import Cluster
+from tests.engine.conftest import ACTOR
+from tests.engine.external import backups
+from tests.support.backups.panel_archives import (
+    PASSPHRASE,
+    passphrase_file,  # noqa: F401 (a fixture)
+    use_home,
+)
+from tests.support.ports import free_ports
+
+process_host = backups.process_host
+
+pytestmark = [pytest.mark.usefixtures("passphrase_file"), pytest.mark.real]
+
+
+@pytest.fixture
+def member(process_host, finish, tmp_path):
+    """Yield the process of the only member of `a`."""
+    client, peer = free_ports(2)
+    request = ClusterRequest(
+        name="a", size=1, hosts=("local",), client_ports=(client,), peer_ports=(peer,)
+    )
+    assert finish(actions.create_cluster(ACTOR, request)).state == "succeeded"
+    (record,) = tmp_path.glob("**/instances/a-etcd1/pid.json")
+    process = psutil.Process(read_json(record)["pid"])
+    yield process
+    with suppress(psutil.NoSuchProcess):
+        process.kill()
+
+
+@pytest.fixture
+def old_hosts(member, settings):
+    return settings.PANEL_HOME / "hosts"
+
+
+@pytest.fixture
+def restore(old_hosts, settings, tmp_path):
+    """Yield a function that replaces the panel with its archive, in a new home."""
+
+    def replace_panel(*, copies_hosts=False):
+        backup_panel(ACTOR, tmp_path / "archive", PASSPHRASE)
+        call_command("flush", interactive=False)
+        use_home(settings, tmp_path / "new", key="the new home's key")
+        wiring._driver.cache_clear()
+        restore_panel(
+            ACTOR, "archive", [(tmp_path / "archive").read_bytes()], PASSPHRASE
+        )
+        if copies_hosts:
+            shutil.copytree(old_hosts, tmp_path / "new/hosts")
+
+    yield replace_panel
+    take_over(ACTOR)  # so that the cluster can be deleted
+
+
+def observe_member():
+    full_check.observe_cluster(Cluster.objects.get())
+    (row,) = queries.cluster_page("a").members
+    return row
+
+
+@pytest.mark.parametrize("copies_hosts", [False, True])
+def test_a_member_in_the_old_home_has_not_lost_its_data(restore, copies_hosts):
+    restore(copies_hosts=copies_hosts)
+    row = observe_member()
+    assert (row.status, row.cause) == ("started", "other_home")
+    assert "another home" in row.why
+    assert "copy hosts/" in row.advice
+
+
+def test_a_renamed_old_home_still_has_the_data(restore, old_hosts):
+    restore()
+    old_hosts.rename(old_hosts.with_name("renamed"))
+    assert observe_member().cause == "other_home"
+
+
+def test_a_member_without_a_visible_process_is_in_another_home(restore, monkeypatch):
+    restore()
+    monkeypatch.setattr(psutil, "process_iter", lambda *_: ())
+    assert observe_member().cause == "other_home"
+
+
+@pytest.mark.parametrize(
+    ("is_restored", "folder", "cause"),
+    [
+        (False, "local/volumes", "data_removed"),
+        (False, "local", "member_lost"),
+        (True, "local/volumes", "member_lost"),
+        (True, "local", "member_lost"),
+    ],
+)
+def test_data_deleted_under_a_running_member_is_reported(
+    restore, old_hosts, is_restored, folder, cause
+):
+    if is_restored:
+        restore()
+    shutil.rmtree(old_hosts / folder)
+    assert observe_member().cause == cause
