@@ -1,4 +1,4 @@
-"""The result of a delete: what is gone, what was detached, and the final snapshot."""
+"""The result of a delete: what is gone, left or detached, and the final snapshot."""
 
 from clusters.core.plan import StepKind
 from clusters.core.provisioning.dependents import describe_stranded, format_names
@@ -21,6 +21,7 @@ def describe_delete(row: Operation) -> Text:
         return NOTHING
     return join_sentences(
         say("{name} was deleted.", name=row.cluster_name),
+        _describe_running(row),
         _describe_snapshot(row),
         _describe_network(row),
     )
@@ -51,6 +52,18 @@ def describe_unfinished_delete(row: Operation) -> Text:
 
 def _has_removed(step: StepRecord) -> bool:
     return step.state == StepState.SUCCEEDED and bool(step.result.get("is_gone"))
+
+
+def _describe_running(row: Operation) -> Text:
+    last = row.steps.filter(kind=StepKind.FORGET_CLUSTER).first()
+    if not (running := last.result.get("running") if last else None):
+        return NOTHING
+    return say(
+        "These members still run: {members}. The panel cannot identify their processes "
+        "as its own, so it has not stopped them. Stop any other panel that manages "
+        "them, then end the processes and delete their data folders.",
+        members=", ".join(running),
+    )
 
 
 def _describe_snapshot(row: Operation) -> Text:

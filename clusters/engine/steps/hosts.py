@@ -4,6 +4,7 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.outcome import Done, Outcome
 from clusters.core.preflight import PreflightResult
 from clusters.core.text import say
+from clusters.engine.hosts.other_homes import list_running_members
 from clusters.engine.job import Job
 from clusters.engine.preflight import check_host
 from clusters.engine.steps.base import StepHandler, evaluate_findings
@@ -26,13 +27,20 @@ class CheckHost(StepHandler):
 class ForgetCluster(StepHandler):
     """Delete the definition and its ports; the journal does so with the result."""
 
-    def evaluate(self, job: Job, observed: object) -> Outcome | None:
+    def observe(self, job: Job) -> list[str]:
+        """Return the members that a delete has left running."""
+        deletes = Operation.objects.filter(pk=job.operation, kind=OperationKind.DELETE)
+        return list_running_members(job) if deletes.exists() else []
+
+    def evaluate(self, job: Job, observed: list[str]) -> Outcome | None:
         if not job.spec.is_managed:
             return Done(message=say("the endpoints and credentials were deleted"))
         # Members left on an unreachable host are later compared with this revision.
         last = Observation.objects.filter(cluster__name=job.spec.name).first()
         reached = RevisionWatermark.from_facts(last.cluster_facts if last else {})
         result: dict[str, object] = {"revision": reached.highest_revision}
+        if observed:
+            result["running"] = observed
         # The labels of adopted members name no operation of this panel.
         cluster = Cluster.objects.filter(name=job.spec.name).first()
         if cluster and (adopted := cluster.adopted.get("objects")):

@@ -11,7 +11,7 @@ from clusters import actions, queries
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation
-from clusters.models.operation import OperationState
+from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress, StorePage
 
 
@@ -49,7 +49,10 @@ class Command(OperationStartCommand):
         return self.report_operation(args, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
-        self.print_line(_("%s was deleted.") % progress.cluster)
+        if progress.kind == OperationKind.DELETE:
+            self.print_line(progress.explanation)
+        else:
+            self.print_line(_("%s was deleted.") % progress.cluster)
 
     def _report_removed(self, args: Namespace, store: StorePage) -> ExitCode:
         if args.json:

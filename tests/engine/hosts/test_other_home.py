@@ -111,3 +111,51 @@ def test_data_deleted_under_a_running_member_is_reported(
         restore()
     shutil.rmtree(old_hosts / folder)
     assert observe_member().cause == cause
+
+
+@pytest.fixture
+def delete_cluster(finish):
+    def run():
+        take_over(ACTOR)
+        done = finish(actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=False))
+        assert done.state == "succeeded", done
+        return done.explanation
+
+    return run
+
+
+@pytest.mark.parametrize("copies_hosts", [False, True])
+@pytest.mark.parametrize("is_frozen", [False, True])
+def test_a_delete_names_the_members_that_it_left_running(
+    restore, member, old_hosts, delete_cluster, copies_hosts, is_frozen
+):
+    restore(copies_hosts=copies_hosts)
+    if is_frozen:
+        member.suspend()
+    result = delete_cluster()
+    assert result.startswith("a was deleted. These members still run: etcd1 (")
+    assert f"pid {member.pid}, {old_hosts}/local/volumes/a-etcd1-data" in result
+    assert member.is_running()
+    assert member.status() != psutil.STATUS_ZOMBIE
+    assert list(old_hosts.glob("local/volumes/a-etcd1-data/data/member/wal/*.wal"))
+
+
+def test_a_delete_names_a_member_that_only_answers(
+    restore, delete_cluster, monkeypatch
+):
+    restore()
+    monkeypatch.setattr(psutil, "process_iter", lambda *_: ())
+    assert "These members still run: etcd1 (127.0.0.1:" in delete_cluster()
+
+
+def test_a_delete_does_not_name_another_panels_process(
+    restore, member, old_hosts, delete_cluster
+):
+    restore()
+    member.suspend()
+    (old_hosts / "local/volumes/a-etcd1-data/volume.json").write_text('{"labels": {}}')
+    assert delete_cluster() == "a was deleted."
+
+
+def test_a_delete_in_the_members_home_leaves_nothing_to_name(member, delete_cluster):
+    assert delete_cluster() == "a was deleted."
