@@ -41,7 +41,7 @@ def test_cluster_page_shows_the_newest_snapshots(visitor, kept):
     text = visitor.get("/clusters/a/backups/").root.id("snapshots").text
     assert "28,100 keys, revision 28114" in text
     assert "identical on all 3 members" in text
-    assert "1 snapshot, " in text
+    assert "On the panel's disk: 1 snapshot, " in text
 
 
 def test_snapshots_of_a_deleted_cluster_are_listed(visitor, home):
