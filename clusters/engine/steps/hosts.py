@@ -4,10 +4,10 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.outcome import Done, Outcome
 from clusters.core.preflight import PreflightResult
 from clusters.core.text import say
-from clusters.engine.hosts.other_homes import list_running_members
 from clusters.engine.job import Job
 from clusters.engine.preflight import check_host
 from clusters.engine.steps.base import StepHandler, evaluate_findings
+from clusters.engine.steps.left_running import list_running_members
 from clusters.models import Cluster, Observation, Operation
 from clusters.models.operation import OperationKind
 

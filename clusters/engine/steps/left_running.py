@@ -1,0 +1,41 @@
+"""Find the process members that a delete could not stop, as those of another home."""
+
+from contextlib import suppress
+
+from clusters.core.errors import BackendError, PanelError
+from clusters.drivers.base import ProcessSearchDriver
+from clusters.engine.health.cluster_id import exclude_foreign_reports
+from clusters.engine.job import Job
+from clusters.engine.probes import probe_members
+
+
+def list_running_members(job: Job) -> list[str]:
+    """Describe the cluster's process members that still run, by name and place.
+
+    A process counts if it answers as the member, or if its volume has the cluster's
+    labels: another panel may have a cluster with the same name and ports.
+    """
+    spec, drivers = job.spec, job.backends.drivers
+    searched = [
+        (member, driver)
+        for member in spec.members
+        if isinstance(driver := drivers[member.host], ProcessSearchDriver)
+    ]
+    answering = _find_answering(job) if searched else set()
+    running = []
+    for member, driver in searched:
+        with suppress(BackendError):  # the delete has skipped an unusable host
+            found = driver.find_process(spec.volume(member), member.client_port)
+            if found and (member.name in answering or job.owns(found.volume)):
+                running.append(f"{member.name} (pid {found.pid}, {found.folder})")
+            elif member.name in answering:
+                running.append(f"{member.name} ({spec.endpoint(member)})")
+    return running
+
+
+def _find_answering(job: Job) -> set[str]:
+    with suppress(PanelError):  # the panel may be unable to decrypt its credentials
+        reports = probe_members(job.spec, job.backends)
+        own = exclude_foreign_reports(job.spec, reports)
+        return {name for name, report in own.items() if report.reachable}
+    return set()
