@@ -74,7 +74,16 @@ def test_api_token_stays_hidden_after_ctrl_z(bash, client, tmp_path):
 
 
 @pytest.mark.parametrize("is_controlling", [True, False])
-@pytest.mark.parametrize(("pasted", "typed"), [("a\n密b\n", ""), ("a\n密b", "\n")])
+@pytest.mark.parametrize(
+    ("pasted", "typed"),
+    [
+        ("a\n密b\n", ""),
+        ("a\n密b", "\n"),
+        ("a\r\n密b\r\n", ""),
+        ("a\r\n", "密b\n"),
+        ("a\n ", "密b\n"),
+    ],
+)
 def test_pasted_lines_answer_two_prompts(client, is_controlling, pasted, typed):
     command = [*ASK, "One", "Two"]
     with Screen(command, client.environment, is_controlling=is_controlling) as screen:

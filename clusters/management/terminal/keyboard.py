@@ -57,7 +57,9 @@ def getpass(prompt: str = "Password: ") -> str:
         if not _unread:
             raise EOFError
         line, _, rest = bytes(_unread).partition(b"\n")
-        _unread[:] = rest + _read_pending(keys, modes)
+        rest += _read_pending(keys, modes)
+        # A pasted CR LF arrives as two line ends.
+        _unread[:] = rest.lstrip(b"\n") if rest.strip() else b""
     return line.decode(encoding)
 
 
