@@ -12,10 +12,12 @@ __lazy_modules__ = [
     "etcdpanel.up.console",
     "pathlib",
     "platform",
+    "signal",
 ]
 
 import os
 import platform
+import signal
 import sys
 from pathlib import Path
 
@@ -43,7 +45,10 @@ def main() -> int:
             demote_if_locked_out()
         return run_with_streams(_dispatch)
     except KeyboardInterrupt:
-        return INTERRUPTED
+        # A calling shell script stops only if the signal has ended the process.
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        signal.raise_signal(signal.SIGINT)
+        return INTERRUPTED  # a container's first process survives it
 
 
 def _dispatch() -> int:  # noqa: PLR0911 (one for each kind of command)

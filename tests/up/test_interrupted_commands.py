@@ -1,5 +1,6 @@
 """Ctrl-C while a command loads, and the prompts of Django's commands for users."""
 
+import signal
 import sys
 
 import pytest
@@ -66,7 +67,7 @@ def test_ctrl_c_ends_changepassword_quietly(client):
     with start(client, "changepassword", "ann") as screen:
         screen.answer("Password: ", CTRL_C)
 
-        assert screen.finish() == 130
+        assert screen.finish() == -signal.SIGINT
         screen.expect("\n")
         assert screen.text.endswith("Password: \n")
 
@@ -80,4 +81,4 @@ def test_ctrl_c_while_a_command_loads_exits_quietly(tmp_path, module):
 
     done = client.run("cluster", "list")
 
-    assert (done.returncode, done.stdout, done.stderr) == (130, "", "")
+    assert (done.returncode, done.stdout, done.stderr) == (-signal.SIGINT, "", "")
