@@ -4,9 +4,10 @@ from contextlib import suppress
 
 from clusters.core.errors import BackendError, PanelError
 from clusters.drivers.base import ProcessSearchDriver
-from clusters.engine.health.cluster_id import exclude_foreign_reports
+from clusters.engine.health.cluster_id import get_expected_cluster_id
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
+from clusters.models import Cluster
 
 
 def list_running_members(job: Job) -> list[str]:
@@ -34,8 +35,16 @@ def list_running_members(job: Job) -> list[str]:
 
 
 def _find_answering(job: Job) -> set[str]:
+    """Return the members whose port answers with the cluster's or the member's ID."""
+    spec, cluster = job.spec, Cluster.objects.filter(name=job.spec.name).first()
+    own_id = get_expected_cluster_id(cluster, spec) if cluster else 0
     with suppress(PanelError):  # the panel may be unable to decrypt its credentials
-        reports = probe_members(job.spec, job.backends)
-        own = exclude_foreign_reports(job.spec, reports)
-        return {name for name, report in own.items() if report.reachable}
+        reports = probe_members(spec, job.backends)
+        return {
+            member.name
+            for member in spec.members
+            if (report := reports.get(member.name)) and report.reachable
+            if (report.cluster_id and report.cluster_id == own_id)
+            or (report.member_id and report.member_id == spec.member_id(member))
+        }
     return set()

@@ -10,10 +10,12 @@ from django.core.management import call_command
 from clusters import actions, queries
 from clusters.actions.backups.panel import backup_panel, restore_panel
 from clusters.actions.takeover import take_over
+from clusters.core.observed import MemberReport
 from clusters.core.request import ClusterRequest
 from clusters.disk import read_json
 from clusters.engine import wiring
 from clusters.engine.health import full_check
+from clusters.engine.steps import left_running
 from clusters.models import Cluster
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
@@ -146,6 +148,14 @@ def test_a_delete_names_a_member_that_only_answers(
     restore()
     monkeypatch.setattr(psutil, "process_iter", lambda *_: ())
     assert "These members still run: etcd1 (127.0.0.1:" in delete_cluster()
+
+
+def test_a_delete_does_not_name_an_etcd_that_answers_without_an_id(
+    member, delete_cluster, monkeypatch
+):
+    report = MemberReport(endpoint="127.0.0.1:1", reachable=True)
+    monkeypatch.setattr(left_running, "probe_members", lambda *_: {"etcd1": report})
+    assert delete_cluster() == "a was deleted."
 
 
 def test_a_delete_does_not_name_another_panels_process(
