@@ -60,7 +60,7 @@ class CopyQuerySet[Row: models.Model](models.QuerySet[Row]):
         self.update(is_damaged=False, listed_size=None, refused_at=None)
 
     def forget_listings(self) -> None:
-        """Let the usable ones be absent from the next listing, without being a loss."""
+        """Do not count it as a loss if the next listing lacks a usable copy."""
         self.usable().update(listed_size=None)
 
 

@@ -4,7 +4,7 @@ import logging
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 from django.db import IntegrityError
@@ -70,18 +70,20 @@ class SegmentCopier:
         )
 
     def _record_absence(
-        self, copies: Iterable[SegmentCopy], listed: Collection[_Key] = ()
+        self, copies: Iterable[SegmentCopy], listed: Collection[_Key]
     ) -> None:
         """Keep the copy as damaged if this panel has lost a segment that it once had.
 
         Otherwise it is uploaded again, or another panel has merged or expired it.
         """
-        forgotten = []
+        forgotten, parse = [], cache(partial(_parse_segments, listed))
         for copy in copies:
             row = copy.changesegment
             was_own = row.size and not row.is_foreign and copy.listed_size is not None
             is_needed = was_own and not (row.deleted_at or is_here(row))
-            if not is_needed or not may_make_changes() or _is_merged(row, listed):
+            # A previous panel goes on merging until it learns of the takeover.
+            is_missed = is_needed and not _is_part(row.segment, parse(row.cluster_uuid))
+            if not (is_missed and may_make_changes()):
                 forgotten.append(row.pk)
             elif copy.is_usable or copy.listed_size != ABSENT:
                 copy.record_check(ABSENT, is_complete=False)
@@ -145,13 +147,14 @@ class SegmentCopier:
         failures = self._transfer(self._download, rows)
         for row in (row for row in rows if row not in failures):
             _record_download(row)
+        list_segments = cache(self._files.list_segments)
         for row, error in failures.items():
             if not is_damage(error):
                 raise error
             self._files.require_key_file()  # on a wrong disk, no copy is to blame
             copy = row.copies.at(self._destination)
             if error.code == MISSING:
-                self._record_absence(copy)
+                self._record_absence(copy, list_segments())
             else:
                 log.warning("%s at %s: %s", row, self._destination, error.text)
                 copy.update(is_damaged=True)
@@ -217,11 +220,13 @@ class SegmentCopier:
         self._destination.segments.remove(*ids)
 
 
-def _is_merged(row: ChangeSegment, listed: Collection[_Key]) -> bool:
-    """A previous panel goes on merging until it learns of the takeover."""
-    part = row.segment
-    own = (Segment.parse(name) for uuid, name in listed if uuid == row.cluster_uuid)
-    return any(one.contains(part) for one in own if one)
+def _parse_segments(listed: Iterable[_Key], cluster_uuid: str) -> list[Segment]:
+    own = (Segment.parse(name) for uuid, name in listed if uuid == cluster_uuid)
+    return list(filter(None, own))
+
+
+def _is_part(segment: Segment, others: Iterable[Segment]) -> bool:
+    return any(one.contains(segment) for one in others)
 
 
 def _record_download(row: ChangeSegment) -> None:
