@@ -1,6 +1,7 @@
 """The recorders of change logs, and the database index of their segments."""
 
 import math
+import secrets
 import uuid
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
@@ -54,7 +55,7 @@ class ChangeRecorder(Leased):
     confirmed_at = models.FloatField(default=0)
     # A checksum of the cluster's users and roles; 0 if unknown.
     users = models.BigIntegerField(default=0)
-    # Raised to ask for another base snapshot.
+    # Changed to ask for another base snapshot.
     base_number = models.PositiveIntegerField(default=0)
     # Why recording has stopped, and the advice.
     reason = models.JSONField(default=dict)
@@ -82,7 +83,12 @@ class ChangeRecorder(Leased):
         """Ask for a new base snapshot, unless one is outstanding."""
         if self.has_current_base():
             rows = ChangeRecorder.objects.filter(pk=self.pk)
-            rows.update(base_number=models.F("base_number") + 1)
+            rows.update(base_number=self.choose_base_number())
+
+    @staticmethod
+    def choose_base_number() -> int:
+        """By counting, a restored panel would repeat the previous panel's numbers."""
+        return 1 + secrets.randbelow(2**30)
 
     @classmethod
     def of(cls, cluster_uuid: str) -> models.QuerySet[Self]:
@@ -276,16 +282,15 @@ def select_bases(
 
 
 def may_have_later_users(source: Manifest) -> bool:
-    """Return whether a new base was requested between this base and the next one."""
-    if not (log := get_log(source.change_log)):
-        return False
+    """Return whether the users may have changed between this base and the next one."""
+    if not (log := get_log(source.change_log)):  # the log may still be applied to it
+        return source.reason == SnapshotReason.AFTER_RESTORE
     bases = (base for base in load_bases(source.cluster_uuid) if base.log == log)
-    following = dropwhile(lambda base: base.key != source.key, bases)
-    tags = [base.tag for base in following if not base.is_lost]
-    tags += (
-        row.base_tag for row in ChangeRecorder.of(source.cluster_uuid).filter(log=log)
-    )
-    return any(tag != source.change_log for tag in tags[:2])
+    later = dropwhile(lambda base: base.key != source.key, bases)
+    tags = [base.tag for base in later if base.key != source.key and not base.is_lost]
+    recorders = ChangeRecorder.of(source.cluster_uuid).filter(log=log)
+    next_tags = tags[:1] or [row.base_tag for row in recorders]
+    return any(tag != source.change_log for tag in next_tags)
 
 
 def find_segments(source: Manifest, revision: int) -> list[Segment] | None:

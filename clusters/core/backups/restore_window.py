@@ -21,7 +21,7 @@ MAX_UNTIMED_SECONDS = 15
 # A longer time without a file is an outage without changes, or a jump of the clock.
 _MAX_SILENCE_SECONDS = 2 * PERIOD_SECONDS
 # A program that adds users all day must not multiply the snapshots without a limit.
-_MAX_KEPT_CHANGES = 24
+_MAX_REQUESTED_BASES = 24
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -68,8 +68,8 @@ class Run:
         return [base for base in self.bases if not base.is_lost]
 
     @property
-    def bases_after_changes(self) -> list[BaseSnapshot]:
-        """Return the first base of each later tag that is in effect during the run."""
+    def requested_bases(self) -> list[BaseSnapshot]:
+        """Return the bases that begin a new tag; of those before the run, the last."""
         pairs = pairwise(self.intact_bases)
         firsts = [base for before, base in pairs if base.tag != before.tag]
         since = min(one.since for one in self.segments)
@@ -219,8 +219,8 @@ class RestoreWindow:
     @property
     def retained_keys(self) -> set[str]:
         """Return what must not expire, also for the users and version of each time."""
-        changes = [base.key for run in self.runs for base in run.bases_after_changes]
-        return self.base_keys | set(changes[-_MAX_KEPT_CHANGES:])
+        requested = [base.key for run in self.runs for base in run.requested_bases]
+        return self.base_keys | set(requested[-_MAX_REQUESTED_BASES:])
 
     def find_run(self, log: str, revision: int, base: str = "") -> Run | None:
         """Without a `log`, search the runs that have the snapshot `base`."""

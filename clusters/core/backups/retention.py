@@ -52,7 +52,8 @@ class RetentionEntry:
     """One snapshot of a cluster; `size` is what it occupies on the panel's disk.
 
     `order` replaces `at` in deciding which is newer. `expires_at` is set for a
-    snapshot that exists only for a restore or an analysis.
+    snapshot that exists only for a restore or an analysis. One that `is_for_users`
+    would have expired, but has the users of some time in a change log.
     """
 
     key: str
@@ -68,6 +69,7 @@ class RetentionEntry:
     order: float = 0
     expires_at: float = 0
     is_damaged: bool = False
+    is_for_users: bool = False
 
     @property
     def position(self) -> float:
@@ -152,7 +154,8 @@ def select_expendable(
     """Return one cluster's snapshots that the disk cap may delete, oldest first.
 
     Of those before a drop in keys, only the latest and the fullest are spared, so a
-    cluster whose key count fluctuates cannot fill the cap for all others.
+    cluster whose key count fluctuates cannot fill the cap for all others. Those that
+    are kept for their users come first, or they would displace the daily and weekly.
     """
     retained, drops = _protected(snapshots), key_drops(snapshots)
     before_drop = [
@@ -165,9 +168,9 @@ def select_expendable(
             before_drop[0].key,
             max(before_drop, key=lambda snapshot: snapshot.keys).key,
         }
-    return [
-        o for o in reversed(_scheduled(snapshots)) if o.size and o.key not in retained
-    ]
+    oldest_first = reversed(_scheduled(snapshots))
+    expendable = (o for o in oldest_first if o.size and o.key not in retained)
+    return sorted(expendable, key=lambda snapshot: not snapshot.is_for_users)
 
 
 def select_over_cap(

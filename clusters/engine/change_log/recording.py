@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from django.db import connection, transaction
-from django.db.models import F, Max
+from django.db.models import Max
 from django.utils import timezone
 
 from clusters.backups.change_log import (
@@ -397,7 +397,7 @@ class Recording:
         if users is None or users == self._row.users:
             return
         with database_slot():
-            self._renew(users=users, base_number=F("base_number") + 1)
+            self._renew(users=users, base_number=ChangeRecorder.choose_base_number())
             self._row.users = users
             start_base_snapshot(self._own.get())
 

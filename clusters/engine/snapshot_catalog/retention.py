@@ -57,7 +57,7 @@ def apply_retention(
     Change logs are shortened first. Their bases and `undecided` do not expire, and
     nothing does while the `clock` says to wait.
     """
-    now, kept = timezone.now(), {*undecided, *logs.retained_keys}
+    now, kept = timezone.now(), {*undecided, *logs.base_keys}
     expired = {
         one.key
         for row in SnapshotSchedule.objects.filter(is_stale=False)
@@ -66,11 +66,20 @@ def apply_retention(
         )
         if one.key not in kept
     }
+    for_users = expired & logs.retained_keys if expired else set()
+    expired -= for_users
     expired |= {
         k for own in clusters.values() for k in select_temporary(own, now.timestamp())
     }
     expired = set() if clock.wait else spare_newest_data(expired)
-    remaining = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
+    remaining = {
+        cluster: [
+            replace(one, is_for_users=True) if one.key in for_users else one
+            for one in own
+            if one.key not in expired
+        ]
+        for cluster, own in clusters.items()
+    }
     exempt = remaining.keys() - get_capped_clusters()
     shortened = set(
         logs.shorten(_find_room_for_logs(remaining, max_bytes))
@@ -141,12 +150,12 @@ def spare_newest_data(keys: set[str]) -> set[str]:
 
 
 def _find_room_for_logs(clusters: SnapshotsByCluster, max_bytes: int) -> int:
-    """Logs may displace snapshots that have a copy, and always get a tenth."""
+    """Logs may displace copied snapshots and those for users; they get a tenth."""
     now = timezone.now().timestamp()
     copied = set(SnapshotCopy.usable().values_list("snapshot__key", flat=True))
     spare = (one for own in clusters.values() for one in select_expendable(own, now))
     used = sum(map(total_size, clusters.values()))
-    used -= total_size(one for one in spare if one.key in copied)
+    used -= total_size(one for one in spare if one.key in copied or one.is_for_users)
     return max(max_bytes - used, max_bytes // 10)
 
 

@@ -156,7 +156,7 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
     names = ", ".join(shared.values_list("name", flat=True))
     row = Snapshot.objects.get(pk=snapshot_id)
     base = say("Part of the change log cannot be restored without this snapshot.")
-    is_base = row.key in load_window(row.cluster_uuid).base_keys
+    is_base = row.key in load_window(row.cluster_uuid).retained_keys
     advisory = Problem(
         field="accept",
         code="base_snapshot",

@@ -6,6 +6,7 @@ import re
 import shutil
 import threading
 from contextlib import closing
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
@@ -33,6 +34,7 @@ from clusters.core.backups.destinations import (
     DestinationSecrets,
 )
 from clusters.core.backups.key_restore import KeySelection
+from clusters.core.clock import ClockReading
 from clusters.core.errors import ConflictError, SpecError
 from clusters.engine.backups import scheduler
 from clusters.engine.change_log import recording, upkeep
@@ -40,6 +42,7 @@ from clusters.engine.change_log.recorder import Recorder
 from clusters.engine.health import full_check
 from clusters.engine.snapshot_catalog import change_logs as retention
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
+from clusters.engine.snapshot_catalog.retention import apply_retention
 from clusters.engine.steps import restore as restore_steps
 from clusters.etcd.compat import etcdrpc
 from clusters.etcd.keyspace.change_stream import ChangeStream
@@ -371,6 +374,31 @@ def test_each_time_keeps_its_users_after_later_snapshots(tmp_path, finish):
     paths = (log.catalog.folder.root / f"{row.key}.db" for row in written)
     users = [set(read_auth_state(path).users) for path in paths]
     assert users == [set(), {"ann"}, {"ann", "bob"}]
+
+
+def test_the_cap_first_deletes_a_snapshot_that_is_only_kept_for_its_users(
+    tmp_path, finish
+):
+    with running_etcd(tmp_path, flags=files.FAST) as etcd:
+        log = Log(finish, store_external("prod", etcd.settings))
+        with log.recording():
+            log.take_base()
+            for user in ("ann", "bob"):
+                etcd.etcdctl("user", "add", f"{user}:secret")
+                log.take_base()
+    first, for_users, newest = log.window.runs[0].bases
+    daily = Snapshot.objects.get(key=first.key).to_retention_entry()
+    daily = replace(daily, key=f"{log.uuid}/daily", at=first.at - 86_400, order=0)
+    entries = [daily, *(row.to_retention_entry() for row in Snapshot.objects.all())]
+    cap = sum(one.size for one in entries) - 1
+    logs = retention.LogRetention(log.catalog.folder.root)
+    clock = ClockReading(time=newest.at, boot="", uptime=0)
+    actions.change_schedule(ACTOR, "prod", {"hourly": 0, "daily": 0, "weekly": 0})
+
+    apply_retention({log.uuid: entries}, cap, logs, [daily.key], clock=clock)
+
+    assert log.window.runs[0].bases == [first, newest]
+    assert Snapshot.objects.get(key=for_users.key).deleted_at
 
 
 def test_a_user_who_is_added_before_the_users_could_be_read_leads_to_a_snapshot(

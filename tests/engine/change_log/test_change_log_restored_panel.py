@@ -94,6 +94,23 @@ def test_recording_continues_where_the_previous_panel_stopped(
     assert [(run.log, run.last) for run in log.window.runs] == [(name, last)]
 
 
+def test_a_change_of_users_gets_a_snapshot_after_the_previous_panels(
+    log, etcd, write_archive, restore
+):
+    with log.recording():
+        log.take_base()
+        sync()
+        write_archive()
+        etcd.etcdctl("user", "add", "ann:secret")
+        log.take_base()
+    restore()
+    sync()
+    etcd.etcdctl("user", "add", "bob:secret")
+    with log.recording():
+        log.take_base()
+    assert len({base.tag for base in log.window.runs[0].bases}) == 3
+
+
 def test_a_log_that_awaits_the_takeover_advises_it(log, write_archive, restore):
     def read_lag():
         return [
