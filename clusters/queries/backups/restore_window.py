@@ -11,6 +11,7 @@ from clusters.core.backups.change_log import (
     BUCKET_SECONDS,
     GAP_CAUSES,
     PERIOD_SECONDS,
+    Segment,
     describe_lost_end,
 )
 from clusters.core.backups.choice_messages import describe_lost_base
@@ -62,13 +63,17 @@ class RestoreWindowView:
 
 @dataclass(kw_only=True, slots=True)
 class Bar:
-    """The changes from one Unix time until before another."""
+    """The changes from one Unix time until before another.
+
+    It `is_incomplete` if some are in a file that the panel has not read.
+    """
 
     since: int
     until: int
     puts: int = 0
     deletes: int = 0
     is_mass_delete: bool = False
+    is_incomplete: bool = False
 
     @property
     def start(self) -> datetime:
@@ -140,14 +145,20 @@ def _to_view(one: Range) -> RangeView:
 
 def change_timeline(cluster_uuid: str, since: float, until: float) -> list[Bar]:
     """Count the puts and deletes between two Unix times."""
-    rows = ChangeSegment.usable(cluster_uuid).filter(activity__isnull=False)
+    rows = ChangeSegment.usable(cluster_uuid)
     width = BUCKET_SECONDS * max(math.ceil((until - since) / BUCKET_SECONDS / _BARS), 1)
     start = int(since // width * width)  # so that the bars do not shift as time passes
     rows = rows.filter(until__range=(start, until + PERIOD_SECONDS))
     bars = [
         Bar(since=at, until=at + width) for at in range(start, math.ceil(until), width)
     ]
-    for counts in rows.values_list("activity", flat=True):
+    for name, counts in rows.values_list("name", "activity"):
+        if counts is None and (unread := Segment.parse(name)) and not unread.is_empty:
+            first, last = (
+                int(t - start) // width for t in (unread.since, unread.until)
+            )
+            for bar in bars[max(first, 0) : last + 1]:
+                bar.is_incomplete = True
         for at, puts, deletes in (
             one for one in counts or () if start <= one[0] < until
         ):

@@ -74,6 +74,7 @@ def timeline_context(name: str, since: float = 0, until: float = 0) -> dict[str,
     return {
         "window": window,
         "columns": columns,
+        "is_incomplete": any(bar.is_incomplete for bar in bars),
         "ticks": [
             to_datetime(start + width * len(bars) * n / (_TICKS - 1))
             for n in range(_TICKS)

@@ -18,7 +18,7 @@ from clusters.engine import wiring
 from clusters.engine.change_log import recording, upkeep
 from clusters.engine.snapshot_catalog import change_logs
 from clusters.models import ChangeRecorder, ChangeSegment, Destination, Snapshot
-from clusters.queries.backups.restore_window import restore_window
+from clusters.queries.backups.restore_window import change_timeline, restore_window
 from tests.engine.change_log import test_change_log as logs
 from tests.engine.change_log.test_change_log import compact, put, sync, warnings
 from tests.engine.conftest import ACTOR
@@ -109,6 +109,18 @@ def test_a_change_of_users_gets_a_snapshot_after_the_previous_panels(
     with log.recording():
         log.take_base()
     assert len({base.tag for base in log.window.runs[0].bases}) == 3
+
+
+def test_the_timeline_does_not_count_unfetched_changes_as_none(outdated, log):
+    sync()
+    now = timezone.now().timestamp()
+    assert any(bar.is_incomplete for bar in change_timeline(log.uuid, now - 600, now))
+
+    ChangeSegment.objects.filter(activity__isnull=True).update(wanted_here=True)
+    sync()
+    bars = change_timeline(log.uuid, now - 600, now)
+    assert not any(bar.is_incomplete for bar in bars)
+    assert sum(bar.puts for bar in bars) >= 3
 
 
 def test_a_log_that_awaits_the_takeover_advises_it(log, write_archive, restore):
