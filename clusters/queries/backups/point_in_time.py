@@ -43,10 +43,6 @@ _MAX_REVISION = 2**63 - 2
 
 _CURRENT_USERS = say("Users and roles are the current ones.")
 _SNAPSHOT_USERS = say("Users and roles are those of the source snapshot.")
-_OUTDATED_USERS = say(
-    "Users and roles are those of the source snapshot. They may have changed between "
-    "that snapshot and the requested moment."
-)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -268,7 +264,7 @@ def describe_point(point: Choice, target: PointInTimeTarget) -> PointInTimePrevi
             source = say("The snapshot of {when} UTC has that data.", when=when)
             users = []
         if point.at > point.source.timestamp + 1 and may_have_later_users(point.source):
-            users = [_OUTDATED_USERS]
+            users = [_describe_earlier_users(when)]
     cluster, later = target.cluster, (*_warnings(point), leases)
     return PointInTimePreview(
         keys_afterwards=keys,
@@ -281,6 +277,14 @@ def describe_point(point: Choice, target: PointInTimeTarget) -> PointInTimePrevi
         source=str(Snapshot.id_of(point.source.key)) if point.source else "",
         notes=tuple(map(translate, (point.timing, source, *users, *later))),
         key_notes=tuple(map(translate, (point.timing, source, *later))),
+    )
+
+
+def _describe_earlier_users(when: str) -> Text:
+    return say(
+        "Users, roles and passwords are those of {when} UTC. They may have changed "
+        "between then and the requested moment.",
+        when=when,
     )
 
 
