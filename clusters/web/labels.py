@@ -359,6 +359,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "ca_keys_incomplete": _("client certificates of the missing CA stop working"),
     "member_list_unknown": _("the cluster may have more members"),
     "data_used_elsewhere": _("the data is erased while it is in use"),
+    "other_home": _("those members keep running"),
     "containers_attached": _("these containers are detached from the network"),
     "host_has_data": _("the retained data is given up"),
     "superseded_may_serve": _("the old members may still accept writes"),

@@ -9,15 +9,17 @@ from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.actions.waiting import count_waiting_read
 from clusters.core.errors import PanelError, Problem
+from clusters.core.health.lost_data import OTHER_HOME
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.provisioning.dependents import (
     FIND_DEPENDENTS,
     Dependent,
     dependent_problems,
+    other_home_problem,
 )
 from clusters.core.spec import HostKind
 from clusters.live_reads.reader import LiveReader, Read
-from clusters.models import Cluster, Installation
+from clusters.models import Cluster, Installation, Member
 from clusters.queries.exports import Export, export_cluster
 
 
@@ -43,6 +45,13 @@ def preview_delete_problems_of(
         ).items():
             found = [from_wire(Dependent, one) for one in read.result or ()]
             problems[cluster] = dependent_problems(cluster.name, found)
+    elsewhere = Member.objects.filter(
+        cluster__in=clusters, observation__facts__cause=OTHER_HOME
+    )
+    found_names = list(elsewhere.values_list("cluster", "name"))
+    for cluster in clusters:
+        if names := [name for pk, name in found_names if pk == cluster.pk]:
+            problems[cluster].append(other_home_problem(names))
     return problems
 
 

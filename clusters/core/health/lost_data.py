@@ -24,8 +24,9 @@ REPLACE_ADVICE = say(
 )
 OTHER_HOME_TEXT = say("It runs from another home, so this panel cannot manage it.")
 OTHER_HOME_ADVICE = say(
-    "Stop the previous panel, and restore the panel into that home. Or stop that panel "
-    "and its members, and then copy hosts/ from that home to this one."
+    "Stop the previous panel, and restore the backup into its home. Or stop the "
+    "previous panel, kill the etcd processes of all its clusters, and copy hosts/ from "
+    "its home to this one."
 )
 
 

@@ -3,7 +3,8 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from clusters.core.errors import ConflictError, Problem
+from clusters.core.errors import ConflictError, Problem, advisory_problem
+from clusters.core.health.lost_data import OTHER_HOME
 from clusters.core.health.stopped import RUNS_OUTSIDE, advise_hand_over
 from clusters.core.text import NOTHING, Text, join_sentences, say
 
@@ -83,6 +84,15 @@ def dependent_problems(name: str, found: Sequence[Dependent]) -> list[Problem]:
         )
         problems.append(problem)
     return problems
+
+
+def other_home_problem(members: Iterable[str]) -> Problem:
+    text = say(
+        "The delete neither stops these members nor removes their data, because they "
+        "run from another home: {names}.",
+        names=format_names(members),
+    )
+    return advisory_problem("accept", OTHER_HOME, text)
 
 
 def describe_attached(name: str, attached: Sequence[Dependent]) -> Text:

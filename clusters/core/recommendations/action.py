@@ -74,7 +74,7 @@ class RecommendedAction:
     `request`; anything else has shell `commands` to run on `host`. `member` is the
     affected member and `quota` the proposed quota in bytes. `fallback` is the panel
     action to take if the member does not return. The step for a `finding` has its
-    `remedy`.
+    `remedy`. If it `is_automatic`, the user only waits for the panel's repair.
     """
 
     offer: ActionKind
@@ -89,6 +89,7 @@ class RecommendedAction:
     fallback_request: PanelRequest | None = None
     finding: str = ""
     remedy: Remedy | None = None
+    is_automatic: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -204,7 +204,9 @@ def _for_stopped(
         )
     elif situation.repairs < MAX_REPAIRS:
         label = say("Wait: the panel starts {names} again", names=names)
-        yield RecommendedAction(offer=ActionKind.NOTHING, words=label)
+        yield RecommendedAction(
+            offer=ActionKind.NOTHING, words=label, is_automatic=True
+        )
     else:
         limit = say(
             "The panel tried {count} times in ten minutes and pauses now.",

@@ -62,7 +62,7 @@ def _describe_running(row: Operation) -> Text:
         "These members still run: {members}. The panel cannot identify their processes "
         "as its own, so it has not stopped them. Stop any other panel that manages "
         "them, then end the processes and delete their data folders.",
-        members=", ".join(running),
+        members=", ".join(f"{name} ({place})" for name, place in running.items()),
     )
 
 

@@ -7,7 +7,7 @@ from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.preflight import check_host
 from clusters.engine.steps.base import StepHandler, evaluate_findings
-from clusters.engine.steps.left_running import list_running_members
+from clusters.engine.steps.left_running import find_running_members
 from clusters.models import Cluster, Observation, Operation
 from clusters.models.operation import OperationKind
 
@@ -27,12 +27,12 @@ class CheckHost(StepHandler):
 class ForgetCluster(StepHandler):
     """Delete the definition and its ports; the journal does so with the result."""
 
-    def observe(self, job: Job) -> list[str]:
+    def observe(self, job: Job) -> dict[str, str]:
         """Return the members that a delete has left running."""
         deletes = Operation.objects.filter(pk=job.operation, kind=OperationKind.DELETE)
-        return list_running_members(job) if deletes.exists() else []
+        return find_running_members(job) if deletes.exists() else {}
 
-    def evaluate(self, job: Job, observed: list[str]) -> Outcome | None:
+    def evaluate(self, job: Job, observed: dict[str, str]) -> Outcome | None:
         if not job.spec.is_managed:
             return Done(message=say("the endpoints and credentials were deleted"))
         # Members left on an unreachable host are later compared with this revision.

@@ -10,8 +10,8 @@ from clusters.engine.probes import probe_members
 from clusters.models import Cluster
 
 
-def list_running_members(job: Job) -> list[str]:
-    """Describe the cluster's process members that still run, by name and place.
+def find_running_members(job: Job) -> dict[str, str]:
+    """Return by name where the cluster's process members still run.
 
     A process counts if it answers as the member, or if its volume has the cluster's
     labels: another panel may have a cluster with the same name and ports.
@@ -23,14 +23,14 @@ def list_running_members(job: Job) -> list[str]:
         if isinstance(driver := drivers[member.host], ProcessSearchDriver)
     ]
     answering = _find_answering(job) if searched else set()
-    running = []
+    running = {}
     for member, driver in searched:
         with suppress(BackendError):  # the delete has skipped an unusable host
             found = driver.find_process(spec.volume(member), member.client_port)
             if found and (member.name in answering or job.owns(found.volume)):
-                running.append(f"{member.name} (pid {found.pid}, {found.folder})")
+                running[member.name] = f"pid {found.pid}, {found.folder}"
             elif member.name in answering:
-                running.append(f"{member.name} ({spec.endpoint(member)})")
+                running[member.name] = spec.endpoint(member)
     return running
 
 

@@ -1,6 +1,6 @@
 """The rows that show each member's progress in an operation."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from django.utils.translation import gettext as _
@@ -11,6 +11,7 @@ from clusters.core.operations.membership import (
     StepStatus,
     derive_membership,
 )
+from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
 from clusters.models import Operation, StepRecord
 from clusters.models.step import OPEN_STEP_STATES, StepState
@@ -69,7 +70,7 @@ class MemberProgressRow:
 
 
 def membership_rows(
-    operation: Operation, records: Iterable[StepRecord]
+    operation: Operation, records: Collection[StepRecord]
 ) -> tuple[MemberProgressRow, ...]:
     """Return the rows from the frozen plan and its steps, without any query."""
     spec = (operation.plan or {}).get("spec", {})
@@ -81,6 +82,10 @@ def membership_rows(
     )
     if operation.is_over and not operation.touched and not any(r.why for r in rows):
         return ()  # it ended before it came to any member
+    # A delete's other steps look only at this home.
+    for last in (one for one in records if one.kind == StepKind.FORGET_CLUSTER):
+        for row in (row for row in rows if row.name in last.result.get("running", ())):
+            row.milestones.update(dict.fromkeys(row.milestones, MilestoneState.FAILED))
     return tuple(
         MemberProgressRow(
             name=row.name,

@@ -187,7 +187,7 @@ def _recommend(
 
 def _unless_refused(action: RecommendedAction) -> RecommendedAction:
     """Replace an action of a panel that makes no changes with the takeover."""
-    if not (action.request or action.fallback_request):
+    if not (action.request or action.fallback_request or action.is_automatic):
         return action
     state = get_panel_state()
     if state.may_make_changes:

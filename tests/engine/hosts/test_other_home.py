@@ -1,6 +1,9 @@
 """A panel is restored into a new home while its members run from the old one."""
 
+import os
+import re
 import shutil
+import subprocess
 from contextlib import suppress
 
 import psutil
@@ -9,6 +12,7 @@ from django.core.management import call_command
 
 from clusters import actions, queries
 from clusters.actions.backups.panel import backup_panel, restore_panel
+from clusters.actions.provisioning.dependents import preview_delete_problems
 from clusters.actions.takeover import take_over
 from clusters.core.observed import MemberReport
 from clusters.core.request import ClusterRequest
@@ -17,6 +21,7 @@ from clusters.engine import wiring
 from clusters.engine.health import full_check
 from clusters.engine.steps import left_running
 from clusters.models import Cluster
+from etcdpanel.home import ROOT
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
 from tests.support.backups.panel_archives import (
@@ -140,6 +145,32 @@ def test_a_delete_names_the_members_that_it_left_running(
     assert member.is_running()
     assert member.status() != psutil.STATUS_ZOMBIE
     assert list(old_hosts.glob("local/volumes/a-etcd1-data/data/member/wal/*.wal"))
+
+
+def test_a_delete_warns_of_them_and_does_not_show_them_as_stopped(restore, finish):
+    restore()
+    take_over(ACTOR)
+    observe_member()
+    (warning,) = preview_delete_problems(ACTOR, "a")
+    assert (warning.code, warning.is_advisory) == ("other_home", True)
+    done = finish(actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=False))
+    (row,) = queries.operation_progress(done.id).membership
+    assert row.milestones == {"stopped": "failed", "data_removed": "failed"}
+
+
+def test_the_guides_commands_move_the_members(restore, old_hosts, settings):
+    guide = (ROOT / "docs/guides/panel-backup.md").read_text(encoding="utf-8")
+    (commands,) = re.findall(r"(?s)```sh\n(kill .*?)```", guide)
+    restore()
+    homes = {"OLD_HOME": str(old_hosts.parent), "NEW_HOME": str(settings.PANEL_HOME)}
+    subprocess.run(
+        ["sh", "-e"], input=commands.encode(), env=os.environ | homes, check=True
+    )
+
+    assert observe_member().cause != "other_home"
+    assert queries.cluster_page("a").next_act.words == "Take over with this panel"
+    take_over(ACTOR)
+    assert queries.cluster_page("a").next_act.words.startswith("Wait: the panel starts")
 
 
 def test_a_delete_names_a_member_that_only_answers(
