@@ -6,12 +6,13 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
-from django.db.models import OuterRef, Prefetch, Q, QuerySet, Subquery
+from django.db.models import Exists, OuterRef, Prefetch, Q, QuerySet, Subquery
 from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.core.backups.retention import SAFETY_SECONDS
 from clusters.core.cluster_finding import Severity
+from clusters.core.epochs import PanelState
 from clusters.core.errors import Problem
 from clusters.core.external.incidents import find_incident
 from clusters.core.health.alarms import SPACE_CODES
@@ -41,7 +42,7 @@ from clusters.models import Cluster, Host, Member, Operation, Snapshot
 from clusters.models.backups.history import load_history
 from clusters.models.clusters.repair_limit import REPAIR_WINDOW, repairs_count_since
 from clusters.models.clusters.stopped import has_expired_ca
-from clusters.models.guards.panel_state import get_panel_state
+from clusters.models.guards.panel_state import get_panel_state, inactive_installation
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationState
 from clusters.queries.advice.isolation import isolated
 from clusters.queries.advice.space import judge_spaces, load_space_facts
@@ -171,6 +172,8 @@ def _recommend(
         if c.name in short_of_space or summaries[c.name].code in SPACE_CODES
     ]
     space = load_space_facts(c for c, _ in isolated(judge_spaces, short))
+    is_inactive = any(vars(c)["is_panel_inactive"] for c in clusters)
+    panel = get_panel_state() if is_inactive else PanelState()
     for cluster in clusters:
         last = newest.get(vars(cluster)["newest"])
         situation = _situation(cluster, summaries[cluster.name], last, history)
@@ -180,17 +183,15 @@ def _recommend(
             situation = replace(situation, snapshot_before_reset=snapshot)
         found = recommend_action(situation, partial(guards.check, cluster))
         if found is not None:
-            found = _unless_refused(found)
+            found = _unless_refused(found, panel)
             operation = running.get(cluster.name, last)
             yield cluster.name, found, str(operation.pk) if operation else ""
 
 
-def _unless_refused(action: RecommendedAction) -> RecommendedAction:
+def _unless_refused(action: RecommendedAction, state: PanelState) -> RecommendedAction:
     """Replace an action of a panel that makes no changes with the takeover."""
-    if not (action.request or action.fallback_request or action.is_automatic):
-        return action
-    state = get_panel_state()
-    if state.may_make_changes:
+    is_change = action.request or action.fallback_request or action.is_automatic
+    if state.may_make_changes or not is_change:
         return action
     if state.has_seen_higher:
         words = say("Use the other panel")
@@ -244,7 +245,8 @@ def _load_clusters(names: list[str]) -> QuerySet[Cluster]:
         Cluster.objects.filter(name__in=names)
         .select_related("observation", "external")
         .annotate(
-            newest=Subquery(newest.order_by("-created_at", "-pk").values("pk")[:1])
+            newest=Subquery(newest.order_by("-created_at", "-pk").values("pk")[:1]),
+            is_panel_inactive=Exists(inactive_installation()),
         )
         .prefetch_related(Prefetch("members", members.order_by("ordinal")))
     )
