@@ -24,6 +24,7 @@ _ALREADY_DONE_MESSAGES = (
     *("has been compacted", "downgrade job in progress"),
     "no inflight downgrade job",
 )
+_UNDECIDED_VERSION = "not_decided"
 _RETRYABLE_CODES = {"UNAVAILABLE", "DEADLINE_EXCEEDED"}
 
 
@@ -126,6 +127,10 @@ class EtcdMaintenance(MemberClient):
         self._downgrade("ENABLE", minor_version)
 
     def cancel_downgrade(self) -> None:
+        # Until the leader has set the cluster version, this call crashes 3.6 and 3.7.
+        if self.releases().cluster == _UNDECIDED_VERSION:
+            text = say("The members have not agreed on the cluster version yet.")
+            raise Unavailable(text, code="maintenance_unavailable")
         self._downgrade("CANCEL", "")
 
     def _downgrade(self, action: str, minor_version: str) -> None:

@@ -1,5 +1,7 @@
 """The write check on real members whose snapshot was taken during a downgrade."""
 
+import socket
+
 import pytest
 
 from clusters.core.outcome import Done
@@ -82,3 +84,19 @@ def test_a_snapshot_without_a_downgrade_passes(site_with, tmp_path, line):
     restore(source, target, tmp_path)
     outcome = verify(target, restores_snapshot=True)
     assert str(outcome.message) == "the cluster accepted a test write"
+
+
+@pytest.mark.parametrize("line", ["3.6", "3.7"])
+def test_no_member_crashes_while_the_cluster_version_is_undecided(site_with, line):
+    site = site_with(line, 3)
+    *started, silent = site.spec.members
+    # The leader waits for this member's version until its request times out.
+    with socket.create_server(("127.0.0.1", silent.peer_port)):
+        for member in started:
+            site.make(member)
+            site.start(member)
+        until(lambda: site.etcd.probe(NAME, 5).serves)
+        outcome = verify(site, restores_snapshot=True)
+
+    assert str(outcome.message) == "the cluster accepted a test write"
+    assert all(site.etcd.probe(member.name, 20).serves for member in started)
