@@ -136,6 +136,10 @@ def prompted(remote, **variables):
                 shown = ""
                 while QUESTION not in shown:
                     shown += process.stdout.read(1) or pytest.fail(shown)
+                # Clients up to 0.8.0 miss a signal that arrives just before they read.
+                # The first argument is 0 in their `read`, and 1 in a later `select`.
+                call = Path(f"/proc/{process.pid}/syscall")
+                until(lambda: call.read_text().split()[1:2] in (["0x0"], ["0x1"]))
                 yield process, lambda text: os.write(keyboard, text)
             finally:
                 process.kill()
