@@ -1,6 +1,6 @@
 """Create and delete clusters."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import partial
 from typing import Any
 
@@ -178,11 +178,16 @@ def delete_cluster(
         actor,
         OperationKind.DELETE,
         request,
-        partial(_delete, actor, request, generation),
+        partial(_delete, actor, request, generation, accept),
     )
 
 
-def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Operation:
+def _delete(
+    actor: Actor,
+    request: dict[str, Any],
+    generation: int | None,
+    accept: Collection[str],
+) -> Operation:
     cluster = find_cluster(request["name"])
     require_unprotected(cluster.name)
     require_generation(cluster, generation)
@@ -190,7 +195,6 @@ def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Op
         raise concurrent_change_error(cluster.name)
     if cluster.is_store:
         require_store_unused(cluster.name)
-    accept = request.get("accept", [])
     require_accepted(actor, preview_delete_problems(actor, cluster.name), accept)
     running = get_active_operation(cluster.name)
     if running is not None and running.rules.creates_cluster:
@@ -203,8 +207,8 @@ def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Op
                     "snapshot."
                 ),
             )
-        if accept:  # for its rollback
-            accepted = {"accept": [*running.request.get("accept", ()), *accept]}
+        if codes := request.get("accept"):  # for its rollback
+            accepted = {"accept": [*running.request.get("accept", ()), *codes]}
             rows = Operation.objects.filter(pk=running.pk)
             rows.update(request=running.request | accepted)
         cancelled = request_cancellation(actor, running, removes=True)

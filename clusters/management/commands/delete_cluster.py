@@ -8,6 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
+from clusters.actions.provisioning.dependents import preview_delete_problems
 from clusters.management.base import ExitCode
 from clusters.management.external.disconnect import DisconnectCommand
 from clusters.management.prompts import (
@@ -20,6 +21,7 @@ from clusters.models.guards.protection import require_unprotected
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress, RemovalView
 from clusters.queries.external.connection_choices import cluster_connection
+from clusters.queries.texts import translate
 
 
 class Command(DisconnectCommand):
@@ -57,6 +59,9 @@ class Command(DisconnectCommand):
         lines = list(_removal_lines(removal))
         if removal.suggests_snapshot and not args.snapshot:
             lines.append(_("No final snapshot is taken, unless you add --snapshot."))
+        if args.confirm is None and self.terminal.is_interactive():
+            problems = preview_delete_problems(self.actor, args.name)
+            lines += (translate(one.text) for one in problems if one.is_advisory)
         confirm = read_confirmation(self, args, removal.name, question, lines)
 
         def delete(accept: tuple[str, ...]) -> Operation:

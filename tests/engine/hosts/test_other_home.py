@@ -8,6 +8,7 @@ from contextlib import suppress
 
 import psutil
 import pytest
+from django.contrib.auth.models import User
 from django.core.management import call_command
 
 from clusters import actions, queries
@@ -20,7 +21,7 @@ from clusters.disk import read_json
 from clusters.engine import wiring
 from clusters.engine.health import full_check
 from clusters.engine.steps import left_running
-from clusters.models import Cluster
+from clusters.models import Cluster, Operation
 from etcdpanel.home import ROOT
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
@@ -147,13 +148,17 @@ def test_a_delete_names_the_members_that_it_left_running(
     assert list(old_hosts.glob("local/volumes/a-etcd1-data/data/member/wal/*.wal"))
 
 
-def test_a_delete_warns_of_them_and_does_not_show_them_as_stopped(restore, finish):
+def test_a_delete_warns_of_them_and_does_not_show_them_as_stopped(
+    restore, finish, client
+):
     restore()
     take_over(ACTOR)
     observe_member()
     (warning,) = preview_delete_problems(ACTOR, "a")
     assert (warning.code, warning.is_advisory) == ("other_home", True)
-    done = finish(actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=False))
+    client.force_login(User.objects.create_superuser("ann"))
+    client.post("/clusters/a/delete/", {"confirm": "a", "accept": "other_home"})
+    done = finish(Operation.objects.get(kind="delete"))
     (row,) = queries.operation_progress(done.id).membership
     assert row.milestones == {"stopped": "failed", "data_removed": "failed"}
 

@@ -2,6 +2,7 @@
 
 import json
 import re
+import sys
 from types import SimpleNamespace
 
 import pytest
@@ -25,7 +26,7 @@ from clusters.models import Cluster, Member, Operation, Snapshot
 from tests.api.conftest import api, token, user  # noqa: F401 (fixtures)
 from tests.engine.conftest import ACTOR
 from tests.engine.machines import power_off
-from tests.management.conftest import _in_english, manage  # noqa: F401 (fixtures)
+from tests.management.conftest import FakeTerminal, _in_english, manage  # noqa: F401 (fixtures)
 from tests.web.conftest import Visitor
 
 CONSENT = ["containers_attached"]
@@ -414,6 +415,29 @@ def test_a_foreign_unit_on_the_data_stops_the_page_but_no_program(
     answer = api.send("DELETE", "/clusters/a/?confirm=a")
     assert answer.status_code == 202
     assert [one["code"] for one in answer.json()["warnings"]] == ["data_used_elsewhere"]
+
+
+def test_the_page_deletes_once_an_advisory_warning_is_accepted(admin, monkeypatch):
+    unit = {"name": "a.service", "host": "m1", "volume": "data"}
+    read = SimpleNamespace(result=[to_wire(Dependent(**unit))])
+    monkeypatch.setattr(dependents, "_read", lambda rows: dict.fromkeys(rows, read))
+
+    admin.post("/clusters/a/delete/", {"confirm": "a", "accept": "data_used_elsewhere"})
+
+    assert Operation.objects.filter(kind="delete").exists()
+
+
+@pytest.mark.usefixtures("cluster")
+def test_a_terminal_shows_an_advisory_warning_before_it_asks(manage, monkeypatch):  # noqa: F811
+    unit = {"name": "a.service", "host": "m1", "volume": "data"}
+    read = SimpleNamespace(result=[to_wire(Dependent(**unit))])
+    monkeypatch.setattr(dependents, "_read", lambda rows: dict.fromkeys(rows, read))
+    monkeypatch.setattr(sys, "stdin", FakeTerminal("\n"))
+
+    before, question, _ = manage("delete_cluster", "a").out.partition("Type a to")
+
+    assert question
+    assert "in use by a.service (m1)" in before
 
 
 def add_unit(monkeypatch, name):
