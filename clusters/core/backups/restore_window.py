@@ -101,6 +101,22 @@ class Run:
                 after = one.last
         return chosen
 
+    def select_with_times(self) -> list[Part]:
+        """Return each revision's segment once, with its exact time if that is known.
+
+        A restored panel's catch-up repeats what the previous panel recorded in time.
+        """
+        timed = [one for one in self.segments if one.since == one.timed_from]
+        parts, after = [], self.start
+        for one in self.select(self.start, self.last):
+            is_catch_up = one.since < one.timed_from
+            repeated = [s for s in timed if s.last <= one.last] if is_catch_up else []
+            for own in (*replace(self, segments=repeated).select(after, one.last), one):
+                if own.first <= after + 1 <= own.last:
+                    parts.append(Part(own.since, after, own))
+                    after = own.last
+        return parts
+
     def select_around(self, at: float) -> list[Segment]:
         """Return the segments between the bases before and after a time."""
         times = [base.at for base in self.bases]

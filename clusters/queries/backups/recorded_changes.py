@@ -16,7 +16,7 @@ from clusters.backups.change_log import ChangeLogFolder, DamagedSegmentError
 from clusters.backups.folder import SnapshotFolder
 from clusters.core.backups.change_log import Segment, get_etcd_id
 from clusters.core.backups.manifest import FOLDER
-from clusters.core.backups.restore_window import Run
+from clusters.core.backups.restore_window import Part, Run
 from clusters.core.errors import BackendError, ConflictError
 from clusters.core.keyspace.encoding import common_prefix, key_to_text
 from clusters.core.keyspace.results import KeyValue
@@ -77,17 +77,17 @@ def list_changes(cluster_uuid: str, wanted: ChangeFilter) -> tuple[list[Change],
     )
     found: list[Change] = []
     limit = wanted.limit
-    segments = [
+    parts = [
         (run, one)
         for run in load_window(cluster_uuid).runs
-        for one in run.select(run.start, run.last)
-        if one.until >= wanted.since and one.since < wanted.until
+        for one in run.select_with_times()
+        if one.segment.until >= wanted.since and one.since < wanted.until
     ]
-    for run, segment in segments[::order]:
-        end = _to_cursor(run.log, segment.last if wanted.since else segment.first)
+    for run, part in parts[::order]:
+        end = _to_cursor(run.log, part.segment.last if wanted.since else part.after + 1)
         if not _is_after_cursor(wanted, end):
             continue
-        changes = _scan(cluster_uuid, run, segment, wanted)
+        changes = _scan(cluster_uuid, run, part, wanted)
         page = islice(changes, limit) if wanted.since else deque(changes, limit)
         found += list(page)[::order]
         if len(found) >= limit or (found and wanted.is_exact):
@@ -147,12 +147,14 @@ def read_events(
 
 
 def _scan(
-    cluster_uuid: str, run: Run, segment: Segment, wanted: ChangeFilter
+    cluster_uuid: str, run: Run, part: Part, wanted: ChangeFilter
 ) -> Iterator[Change]:
+    segment = part.segment
     matching = (
         (at, event)
         for at, _, event in read_events(cluster_uuid, [segment])
-        if (event.type or not wanted.only_deletes)
+        if event.kv.mod_revision > part.after
+        and (event.type or not wanted.only_deletes)
         and wanted.since <= at < wanted.until
         and (key := event.kv.key).startswith(wanted.prefix)
         and (key == wanted.prefix or not wanted.is_exact)

@@ -2,7 +2,7 @@
 
 import math
 import statistics
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from itertools import groupby
@@ -152,15 +152,14 @@ def change_timeline(cluster_uuid: str, since: float, until: float) -> list[Bar]:
     bars = [
         Bar(since=at, until=at + width) for at in range(start, math.ceil(until), width)
     ]
-    for name, counts in rows.values_list("name", "activity"):
-        if counts is None and (unread := Segment.parse(name)) and not unread.is_empty:
-            first, last = (
-                int(t - start) // width for t in (unread.since, unread.until)
-            )
+    activity = {row.segment: row.activity for row in rows.only("name", "activity")}
+    for one, counts in activity.items():
+        if counts is None and not one.is_empty:
+            first, last = (int(t - start) // width for t in (one.since, one.until))
             for bar in bars[max(first, 0) : last + 1]:
                 bar.is_incomplete = True
         for at, puts, deletes in (
-            one for one in counts or () if start <= one[0] < until
+            own for own in _count_once(one, activity) if start <= own[0] < until
         ):
             bar = bars[(at - start) // width]
             bar.puts, bar.deletes = bar.puts + puts, bar.deletes + deletes
@@ -168,6 +167,23 @@ def change_timeline(cluster_uuid: str, since: float, until: float) -> list[Bar]:
     for bar in bars:
         bar.is_mass_delete = bar.deletes >= max(MASS_DELETES, _MASS_FACTOR * usual)
     return bars
+
+
+def _count_once(
+    segment: Segment, activity: Mapping[Segment, list[list[int]] | None]
+) -> Iterator[tuple[int, int, int]]:
+    """Yield a segment's counts; of a catch-up, less those that another has in time."""
+    repeated = [
+        counts
+        for one, own in (activity.items() if segment.since < segment.timed_from else ())
+        if one.log == segment.log and one.since == one.timed_from
+        if segment.first <= one.first and one.last <= segment.last
+        for counts in own or ()
+    ]
+    old_puts, old_deletes = (sum(counts[n] for counts in repeated) for n in (1, 2))
+    for at, puts, deletes in activity[segment] or ():
+        yield at, max(puts - old_puts, 0), max(deletes - old_deletes, 0)
+        old_puts, old_deletes = max(old_puts - puts, 0), max(old_deletes - deletes, 0)
 
 
 def find_mass_deletes(bars: Sequence[Bar]) -> list[MassDelete]:

@@ -18,6 +18,7 @@ from clusters.engine import wiring
 from clusters.engine.change_log import recording, upkeep
 from clusters.engine.snapshot_catalog import change_logs
 from clusters.models import ChangeRecorder, ChangeSegment, Destination, Snapshot
+from clusters.queries.backups.recorded_changes import ChangeFilter, list_changes
 from clusters.queries.backups.restore_window import change_timeline, restore_window
 from tests.engine.change_log import test_change_log as logs
 from tests.engine.change_log.test_change_log import compact, put, sync, warnings
@@ -121,6 +122,34 @@ def test_the_timeline_does_not_count_unfetched_changes_as_none(outdated, log):
     bars = change_timeline(log.uuid, now - 600, now)
     assert not any(bar.is_incomplete for bar in bars)
     assert sum(bar.puts for bar in bars) >= 3
+
+
+def test_changes_that_both_panels_recorded_are_shown_once_at_their_time(
+    log, keys, write_archive, restore
+):
+    with log.recording():
+        log.take_base()
+        sync()
+        write_archive()
+        log.reach(first := put(keys, a="1"))
+        log.reach(put(keys, b="1"))
+    restore()
+    taken_over, last = timezone.now(), put(keys, c="1")
+    with log.recording():
+        log.reach(last)
+    sync()
+    ChangeSegment.objects.filter(activity__isnull=True).update(wanted_here=True)
+    sync()
+
+    now = timezone.now().timestamp()
+    assert sum(bar.puts for bar in change_timeline(log.uuid, now - 600, now)) == 3
+    oldest_first, _ = list_changes(log.uuid, ChangeFilter(since=1))
+    assert [(one.revision, one.at < taken_over) for one in oldest_first] == [
+        (first, True),
+        (first + 1, True),
+        (last, False),
+    ]
+    assert list_changes(log.uuid, ChangeFilter())[0] == oldest_first[::-1]
 
 
 def test_a_log_that_awaits_the_takeover_advises_it(log, write_archive, restore):
