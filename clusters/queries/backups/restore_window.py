@@ -152,7 +152,8 @@ def change_timeline(cluster_uuid: str, since: float, until: float) -> list[Bar]:
     bars = [
         Bar(since=at, until=at + width) for at in range(start, math.ceil(until), width)
     ]
-    activity = {row.segment: row.activity for row in rows.only("name", "activity")}
+    named = rows.values_list("name", "activity")
+    activity = {one: counts for name, counts in named if (one := Segment.parse(name))}
     for one, counts in activity.items():
         if counts is None and not one.is_empty:
             first, last = (int(t - start) // width for t in (one.since, one.until))
