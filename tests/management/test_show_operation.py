@@ -1,11 +1,14 @@
 """`show_operation`: the steps, the log and the result."""
 
+import threading
+
 from clusters.core.text import say
 from clusters.management import progress_display
 from clusters.management.terminal.local import LocalTerminal
 from clusters.models import Event, Operation, StepRecord
 from clusters.models.event import LogLine
 from clusters.queries.operations.progress import EVENT_PAGE
+from tests.management.conftest import worker_thread
 
 
 def test_following_prints_what_is_shown_afterwards(manage, create, late_worker):
@@ -47,9 +50,11 @@ def test_following_ends_at_the_timeout(manage, create):
 
 
 def test_following_prints_each_new_percentage_of_a_silent_step(
-    manage, create, worker, monkeypatch
+    manage, create, monkeypatch
 ):
-    create("--wait")
+    with worker_thread(begin := threading.Event()):  # it must not claim what follows
+        begin.set()
+        create("--wait")
     Operation.objects.update(state="running", finished_at=None)
     step = StepRecord.objects.filter(pk=StepRecord.objects.all()[0].pk)
     counts = [50, 50, 150]
