@@ -104,7 +104,7 @@ class Run:
     def select_with_times(self) -> list[Part]:
         """Return each revision's segment once, with its exact time if that is known.
 
-        A restored panel's catch-up repeats what the previous panel recorded in time.
+        A restored panel's catch-up repeats revisions that have exact times elsewhere.
         """
         timed = [one for one in self.segments if one.since == one.timed_from]
         parts, after = [], self.start

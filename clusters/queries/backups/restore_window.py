@@ -173,7 +173,7 @@ def change_timeline(cluster_uuid: str, since: float, until: float) -> list[Bar]:
 def _count_once(
     segment: Segment, activity: Mapping[Segment, list[list[int]] | None]
 ) -> Iterator[tuple[int, int, int]]:
-    """Yield a segment's counts; of a catch-up, less those that another has in time."""
+    """Yield a segment's counts, without the changes that a catch-up only repeats."""
     repeated = [
         counts
         for one, own in (activity.items() if segment.since < segment.timed_from else ())
