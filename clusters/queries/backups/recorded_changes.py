@@ -14,7 +14,7 @@ from django.conf import settings  # noqa: TID251 (where the files are that are r
 
 from clusters.backups.change_log import ChangeLogFolder, DamagedSegmentError
 from clusters.backups.folder import SnapshotFolder
-from clusters.core.backups.change_log import Segment, get_etcd_id
+from clusters.core.backups.change_log import LOG_DOWNLOADING, Segment, get_etcd_id
 from clusters.core.backups.manifest import FOLDER
 from clusters.core.backups.restore_window import Part, Run
 from clusters.core.errors import BackendError, ConflictError
@@ -29,6 +29,8 @@ from clusters.queries.backups.restore_window import to_datetime
 PAGE_SIZE = 100
 # A page ends early after this time, and continues on the next.
 _SEARCH_SECONDS = 5.0
+# A search that meets a file at a destination requests this many at once.
+_FETCHED_FILES = 200
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -82,14 +84,20 @@ def list_changes(cluster_uuid: str, wanted: ChangeFilter) -> tuple[list[Change],
         for run in load_window(cluster_uuid).runs
         for one in run.select_with_times()
         if one.segment.until >= wanted.since and one.since < wanted.until
-    ]
-    for run, part in parts[::order]:
+    ][::order]
+    for index, (run, part) in enumerate(parts):
         end = _to_cursor(run.log, part.segment.last if wanted.since else part.after + 1)
         if not _is_after_cursor(wanted, end):
             continue
         changes = _scan(cluster_uuid, run, part, wanted)
-        page = islice(changes, limit) if wanted.since else deque(changes, limit)
-        found += list(page)[::order]
+        try:
+            page = islice(changes, limit) if wanted.since else deque(changes, limit)
+            found += list(page)[::order]
+        except ConflictError as error:
+            if error.code == LOG_DOWNLOADING:
+                following = parts[index : index + _FETCHED_FILES]
+                require_local(cluster_uuid, [one.segment for _, one in following])
+            raise
         if len(found) >= limit or (found and wanted.is_exact):
             return found[:limit], found[:limit][-1].cursor
         if time.monotonic() > deadline:

@@ -14,6 +14,7 @@ from clusters.actions import delete_snapshot
 from clusters.actions.backups.panel import backup_panel, restore_panel
 from clusters.actions.takeover import take_over
 from clusters.backups.change_log import ChangeLogFolder
+from clusters.core.errors import ConflictError
 from clusters.engine import wiring
 from clusters.engine.change_log import recording, upkeep
 from clusters.engine.snapshot_catalog import change_logs
@@ -138,8 +139,9 @@ def test_changes_that_both_panels_recorded_are_shown_once_at_their_time(
     with log.recording():
         log.reach(last)
     sync()
-    ChangeSegment.objects.filter(activity__isnull=True).update(wanted_here=True)
-    sync()
+    with pytest.raises(ConflictError, match="being copied"):
+        list_changes(log.uuid, ChangeFilter(since=1))
+    sync()  # one attempt has requested all the files
 
     now = timezone.now().timestamp()
     assert sum(bar.puts for bar in change_timeline(log.uuid, now - 600, now)) == 3
