@@ -100,7 +100,8 @@ if TYPE_CHECKING:
         roll_back_member,
     )
     from clusters.actions.operations.reconcile import reconcile_once
-    from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
+    from clusters.actions.provisioning.deletion import delete_cluster
+    from clusters.actions.provisioning.lifecycle import create_cluster
     from clusters.actions.provisioning.preflight import start_check
     from clusters.actions.provisioning.protection import set_protected
     from clusters.actions.retry import retry_operation

@@ -24,8 +24,9 @@ from clusters.actions.migration.requests import (
 )
 from clusters.actions.operations.cancellation import UNFINISHED_STATES, find_operation
 from clusters.actions.policy import Policy, action
+from clusters.actions.provisioning.deletion import delete_cluster
 from clusters.actions.provisioning.hand_over import hand_over_cluster
-from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
+from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.submission import (
     Actor,
     key_reused_error,

@@ -8,7 +8,8 @@ from clusters.actions.audit import record, record_settings, subjects
 from clusters.actions.audit.context import add_details
 from clusters.actions.enqueue import enqueue_store_check
 from clusters.actions.policy import Policy, action, atomic_action
-from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
+from clusters.actions.provisioning.deletion import delete_cluster
+from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.provisioning.new_hosts import await_host_releases
 from clusters.actions.provisioning.store_usage import require_store_unused
 from clusters.actions.submission import AccessLevel, Actor, authorize

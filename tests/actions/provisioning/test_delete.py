@@ -2,7 +2,7 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions
-from clusters.actions.provisioning import lifecycle as asked
+from clusters.actions.provisioning import deletion as asked
 from clusters.core.errors import ConflictError, NotFoundError, SpecError
 from clusters.models import Cluster, Operation
 from tests.support.builders import cluster_row, end, make_actor, operation_row

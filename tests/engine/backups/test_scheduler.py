@@ -9,7 +9,7 @@ from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from clusters import actions, queries
-from clusters.actions.provisioning import lifecycle
+from clusters.actions.provisioning import deletion
 from clusters.core.errors import SpecError
 from clusters.engine import sweep, wiring
 from clusters.engine.backups import scheduler
@@ -82,13 +82,13 @@ def test_user_request_preempts_a_scheduled_snapshot(old, finish):
 
 
 def test_user_request_preempts_a_snapshot_that_begins_during_it(old, monkeypatch):
-    start = lifecycle.start_preempting
+    start = deletion.start_preempting
 
     def start_late(*arguments):
         scheduler.start_due_snapshots()
         return start(*arguments)
 
-    monkeypatch.setattr(lifecycle, "start_preempting", start_late)
+    monkeypatch.setattr(deletion, "start_preempting", start_late)
     delete = actions.delete_cluster(ACTOR, "a", confirm="a")
     assert (scheduled_operations().get().state, delete.state) == ("cancelled", "queued")
 
