@@ -17,8 +17,9 @@ def require_accepted(
     Advisory warnings go to the caller's interface, and to the log of the operation that
     the action starts next.
     """
+    del actor
     found = tuple(problems)
     report_advisory(found)
-    if refused := unaccepted_problems(found, accept, strict=actor.asks_acceptance):
+    if refused := unaccepted_problems(found, accept):
         raise SpecError(refused)
     log_advisory(found)

@@ -1,7 +1,6 @@
 """Turn etcd's authentication on and off, and read and change its users and roles."""
 
 from contextlib import suppress
-from dataclasses import replace
 
 from django.db import connection
 
@@ -126,7 +125,6 @@ def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
     if change.kind == ChangeKind.ENABLE:
         tls = TlsState.from_json(cluster.tls).mode
         require_accepted(actor, [gateway_warning(name, tls)], change.accept)
-    change = replace(change, asks_acceptance=actor.asks_acceptance)
     state = _request_from_worker(actor, cluster, change, MAX_WAIT_SECONDS)
     report_advisory(access_warnings(change, known_clients(cluster), state))
     if change.kind in {ChangeKind.ENABLE, ChangeKind.DISABLE}:

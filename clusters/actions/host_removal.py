@@ -23,8 +23,8 @@ def remove_host(actor: Actor, name: str, *, accept: Sequence[str] = ()) -> None:
     """Remove a host and its credentials, without contacting the machine.
 
     Raises ConflictError while it has members or an operation needs it, and for the
-    retained data of former members unless `host_has_data` is accepted. For the members
-    of deleted clusters, that is an advisory warning.
+    retained data of former members unless `host_has_data` is accepted. The members of
+    deleted clusters need that acceptance too.
     """
     with transaction.atomic():
         # Requests that place members lock the same row.

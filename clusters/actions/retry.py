@@ -62,8 +62,6 @@ def retry_operation(
     A cluster that has since taken the name is not touched. `snapshot=False` skips the
     safety snapshot at which the operation stopped.
     """
-    # A retry has no form for warnings. Its log shows the advisory ones.
-    actor = replace(actor, asks_acceptance=False)
     old = find_operation(operation_id)
     add_details(kind=old.kind, retries=old.pk)
     if old.cluster is not None:

@@ -45,7 +45,6 @@ class Actor:
     """The requesting user, the interface they used, and their idempotency key.
 
     `address` is the client's IP address, and `token` the API token of the request.
-    `asks_acceptance` is set by pages, where advisory warnings must be accepted too.
     `uid` is the operating system user of a local command that another process runs.
     """
 
@@ -54,7 +53,6 @@ class Actor:
     key: str = ""
     address: str = ""
     token: ApiToken | None = None
-    asks_acceptance: bool = False
     uid: int | None = None
 
     @property

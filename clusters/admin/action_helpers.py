@@ -14,9 +14,10 @@ from django.utils.translation import gettext as _
 
 from clusters.actions import Actor
 from clusters.admin.links import operation_url
-from clusters.core.errors import ConflictError, PanelError
+from clusters.core.errors import ConflictError, PanelError, Problem
 from clusters.models import Cluster, Operation
 from clusters.models.operation import Via
+from clusters.queries.advisory import collect_advisory
 from clusters.queries.members.client_notes import logged_client_notes
 from clusters.queries.texts import translate
 
@@ -33,9 +34,7 @@ def get_actor(request: HttpRequest, key: str = "") -> Actor:
     if not request.user.is_authenticated:  # no user would mean the panel itself
         raise PermissionDenied
     address = request.META.get("REMOTE_ADDR", "")
-    return Actor(
-        user=request.user, via=Via.ADMIN, key=key, address=address, asks_acceptance=True
-    )
+    return Actor(user=request.user, via=Via.ADMIN, key=key, address=address)
 
 
 def format_error(error: PanelError) -> SafeString:
@@ -92,9 +91,14 @@ def apply_to_each[Row: Model](
     """Apply an action to each row; an error in one does not stop the others."""
     for row in rows:
         try:
-            messages.success(request, apply(row))
+            with collect_advisory(partial(_show_advisory, request)):
+                messages.success(request, apply(row))
         except PanelError as error:
             messages.error(request, format_html("“{}”: {}", row, format_error(error)))
+
+
+def _show_advisory(request: HttpRequest, warning: Problem) -> None:
+    messages.warning(request, translate(warning.text))
 
 
 def row_action(

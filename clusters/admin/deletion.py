@@ -61,9 +61,9 @@ class DeletionForm(forms.Form):
 
     def show_problems(self, cluster: Cluster, problems: Sequence[Problem]) -> None:
         field = cast(AcceptField, self.fields[f"accept_{cluster.pk}"])
-        texts = {p.code: translate(p.text) for p in problems if p.can_accept}
+        texts = {p.code: translate(p.text) for p in problems if p.needs_acceptance}
         field.show_warnings(texts)
-        self.refusals[cluster] = [p.text for p in problems if not p.can_accept]
+        self.refusals[cluster] = [p.text for p in problems if not p.needs_acceptance]
 
     def clean(self) -> dict[str, Any]:
         """Reject the whole form if any name is wrong, as that suggests a mistake."""

@@ -1,7 +1,7 @@
 """Admin forms to create, change and delete a discovery store."""
 
 import uuid
-from typing import Any, ClassVar
+from typing import Any, ClassVar, cast
 
 from django import forms
 from django.utils.html import format_html
@@ -10,6 +10,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import queries
+from clusters.admin.cluster_forms import AcceptField
 from clusters.admin.form_errors import ActionForm, add_action_errors
 from clusters.core.discovery_config import StoreAccess
 from clusters.core.errors import SpecError
@@ -151,7 +152,11 @@ class StoreDeleteForm(forms.Form):
         label_suffix="",
         widget=forms.TextInput({"autocomplete": "off", "spellcheck": "false"}),
     )
+    accept = AcceptField(required=False, label=_("Accept warnings"))
 
     def add_problems(self, error: SpecError) -> None:
+        warnings = {p.code: translate(p.text) for p in error.problems if p.can_accept}
+        cast(AcceptField, self.fields["accept"]).show_warnings(warnings)
         for problem in error.problems:
-            self.add_error("confirm", translate(problem.text))
+            if not problem.can_accept:
+                self.add_error("confirm", translate(problem.text))

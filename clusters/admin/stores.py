@@ -115,17 +115,21 @@ class StoreAdmin(ActionModelAdmin):
         form = StoreDeleteForm(request.POST or None)
         if form.is_valid():
             try:
-                return self._delete(request, row, form.cleaned_data["confirm"])
+                return self._delete(request, row, **form.cleaned_data)
             except SpecError as error:
                 form.add_problems(error)
             except PanelError as error:
                 messages.error(request, format_error(error))
         return self._render_confirmation(request, row, form)
 
-    def _delete(self, request: HttpRequest, store: Store, confirm: str) -> HttpResponse:
+    def _delete(
+        self, request: HttpRequest, store: Store, confirm: str, accept: list[str]
+    ) -> HttpResponse:
         deleted, name = Store.objects.filter(pk=store.pk), store.name
         len(deleted)  # load before it is deleted
-        operation = actions.delete_store(get_actor(request), name, confirm=confirm)
+        operation = actions.delete_store(
+            get_actor(request), name, confirm=confirm, accept=accept
+        )
         self.log_deletions(request, deleted)
         if operation is not None:
             return HttpResponseRedirect(operation_url(operation.pk))

@@ -26,8 +26,8 @@ class Problem:
     """A validation error for one field of a request.
 
     With `can_accept` it is a warning, which listing its code in `accept` overrides.
-    With `is_advisory` as well, only pages ask for that: REST and commands proceed and
-    report the warning, so that it fails no existing program.
+    With `is_advisory` as well, it is a note: every interface shows it and proceeds.
+    Whatever can lose data, lock clients out, or give or restore access is no note.
     """
 
     field: str
@@ -35,6 +35,10 @@ class Problem:
     text: Text
     can_accept: bool = False
     is_advisory: bool = False
+
+    @property
+    def needs_acceptance(self) -> bool:
+        return self.can_accept and not self.is_advisory
 
 
 class PanelError(Exception):
@@ -57,6 +61,10 @@ class SpecError(PanelError):
 
 def field_problem(field: str, code: str, text: Text) -> Problem:
     return Problem(field=field, code=code, text=text)
+
+
+def warning_problem(field: str, code: str, text: Text) -> Problem:
+    return Problem(field=field, code=code, text=text, can_accept=True)
 
 
 def advisory_problem(field: str, code: str, text: Text) -> Problem:

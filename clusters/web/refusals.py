@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import Any
 
+from django.contrib import messages
 from django.http import HttpRequest
 
 from clusters.core.errors import ConflictError, PanelError, Problem, SpecError
@@ -13,6 +14,25 @@ from clusters.web.responses import error_context
 def accepted_codes(request: HttpRequest) -> tuple[str, ...]:
     """Return the accepted codes; one checkbox may hold several, separated by spaces."""
     return tuple(" ".join(request.POST.getlist("accept")).split())
+
+
+def warnings_context(
+    request: HttpRequest, problems: Iterable[Problem]
+) -> dict[str, Any]:
+    """Return the warnings that need a checkbox, and the advisory ones, by code."""
+    found = tuple(problems)
+    return {
+        "warnings": [(p.code, translate(p.text)) for p in found if p.needs_acceptance],
+        "advisory": [(p.code, translate(p.text)) for p in found if p.is_advisory],
+        "accepted": request.POST.getlist("accept"),
+    }
+
+
+def flash_advisory(request: HttpRequest, problems: Iterable[Problem]) -> None:
+    """Show the advisory warnings of a finished change on the next page."""
+    for problem in problems:
+        if problem.is_advisory:
+            messages.warning(request, translate(problem.text))
 
 
 def refusal_context(

@@ -109,9 +109,7 @@ def get_actor(request: HttpRequest, key: str = "") -> Actor:
     if not isinstance(request.user, User):  # no user would mean the panel itself
         raise PermissionDenied
     address = request.META.get("REMOTE_ADDR", "")
-    return Actor(
-        user=request.user, via=Via.FORM, key=key, address=address, asks_acceptance=True
-    )
+    return Actor(user=request.user, via=Via.FORM, key=key, address=address)
 
 
 def is_partial_request(request: HttpRequest) -> bool:

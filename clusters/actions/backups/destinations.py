@@ -11,6 +11,7 @@ from django.db import IntegrityError, transaction
 from django.utils import timezone
 from django.views.decorators.debug import sensitive_variables
 
+from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record_change, record_settings, subjects
 from clusters.actions.backups.destination_removal import (
     confirm_key_file,
@@ -220,10 +221,9 @@ def remove_destination(
         if may_delete and KeptKey.at_address_of(destination).filter(needs_admin=True):
             authorize_key_approval(actor)
         is_at_risk = has_key(destination) and not is_confirmed
+        warnings = removal_warnings(destination, loses_key=is_at_risk and may_delete)
+        require_accepted(actor, warnings, accept)
         is_lost = settle_keys(destination, is_at_risk=is_at_risk, may_delete=may_delete)
-        report_advisory(
-            removal_warnings(destination, loses_key=is_at_risk and may_delete)
-        )
         if is_at_risk and not may_delete:
             report_advisory([kept_key_warning(destination)])
         before = subjects.destination({"name": name})

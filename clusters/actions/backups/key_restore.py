@@ -46,7 +46,6 @@ from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.guards.external_rules import require_permitted
 from clusters.models.operation import OperationKind
-from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.restore_validation import unusable_problems
 
 _CLUSTER_ID = re.compile(r"[0-9a-f]{0,16}")
@@ -104,7 +103,10 @@ def preview_key_restore(
         if group.is_selected(selection) and not group.is_written(selection):
             restored -= group.count
             returning -= 0 if group.is_changed else group.count
-    report_advisory(kubernetes_warnings(found.kubernetes, selection))
+    warnings = (
+        *kubernetes_warnings(found.kubernetes, selection),
+        *_source_warnings(cluster, row),
+    )
     return KeyRestorePreview(
         keys_now=counts.live,
         keys_afterwards=counts.live + returning,
@@ -113,7 +115,7 @@ def preview_key_restore(
         restored=restored,
         lease_expired=selected - restored,
         keys=tuple(key for key in found.keys if key.state in RESTORABLE),
-        problems=unaccepted_problems(_source_warnings(cluster, row), accept),
+        problems=unaccepted_problems(warnings, accept),
     )
 
 

@@ -8,7 +8,7 @@ from django.utils import timezone
 
 from clusters.actions.enqueue import enqueue_destination_sync, has_external_broker
 from clusters.actions.waiting import wait_until
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, warning_problem
 from clusters.core.text import say
 from clusters.models import Destination
 
@@ -48,9 +48,4 @@ def await_listings() -> tuple[Problem, ...]:
         "These destinations could not be listed, and may have newer data: {names}.",
         names=names,
     )
-    code = "destination_not_listed"
-    return (
-        Problem(
-            field="accept", code=code, text=text, can_accept=True, is_advisory=True
-        ),
-    )
+    return (warning_problem("accept", "destination_not_listed", text),)

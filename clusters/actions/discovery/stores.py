@@ -1,5 +1,6 @@
 """Create, change and delete discovery stores."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from django.db import IntegrityError, transaction
@@ -119,7 +120,9 @@ def change_store(actor: Actor, name: str, *, anonymous: bool) -> Store:
 
 
 @action("store.delete", Policy.CHANGE_PANEL, target="name")
-def delete_store(actor: Actor, name: str, *, confirm: str) -> Operation | None:
+def delete_store(
+    actor: Actor, name: str, *, confirm: str, accept: Sequence[str] = ()
+) -> Operation | None:
     """Delete a store. A managed store is deleted like a cluster.
 
     Raises ConflictError while members of a cluster are registering there.
@@ -132,9 +135,7 @@ def delete_store(actor: Actor, name: str, *, confirm: str) -> Operation | None:
     store = _find_store(name)
     require_store_unused(name)
     if store.cluster is not None:
-        # A store's pages have no form for warnings. The log shows the advisory ones.
-        actor = replace(actor, asks_acceptance=False)
-        return delete_cluster(actor, name, confirm=confirm)
+        return delete_cluster(actor, name, confirm=confirm, accept=accept)
     with transaction.atomic():
         old = subjects.store({"name": name}).settings
         store.delete()

@@ -1,12 +1,13 @@
 """The warnings of an import, a copy or a rename that follow from its staged keys."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from clusters.backups.staged_keys import StagedKeys
 from clusters.core.backups.key_import import OLD_KEYS_REMAIN, ImportOptions
 from clusters.core.errors import Problem
 from clusters.core.etcd.options import DEFAULT_MAX_REQUEST_BYTES
-from clusters.core.keyspace.doubts import NO_FOLDERS, warning
+from clusters.core.keyspace.doubts import AMBIGUOUS, NO_FOLDERS, warning
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.import_formats import FileFormat, is_rounded
 from clusters.core.quantities import format_bytes
@@ -19,11 +20,15 @@ _REQUEST_OVERHEAD = 32
 
 
 def file_warnings(
-    cluster: Cluster, keys: StagedKeys, options: ImportOptions
+    cluster: Cluster, keys: StagedKeys, options: ImportOptions, *, changed: int
 ) -> Iterator[Problem]:
+    """`changed` counts the existing keys, whose values a misread file would destroy."""
     old, new = options.prefixes
-    # A new prefix gives the keys their folder.
-    yield from (x for x in keys.doubts if x.code != NO_FOLDERS or old == new)
+    for doubt in keys.doubts:
+        if doubt.code == AMBIGUOUS and changed:
+            yield replace(doubt, is_advisory=False)
+        elif doubt.code != NO_FOLDERS or old == new:  # a new prefix is their folder
+            yield doubt
     before, after = keys.get_old_key(keys.last), keys.last
     had_separator = old.endswith(_SEPARATORS) if old else before[:1] not in _SEPARATORS
     if new and after != new and had_separator != new.endswith(_SEPARATORS):
@@ -32,7 +37,7 @@ def file_warnings(
             old=_quote_key(before),
             new=_quote_key(after),
         )
-        yield warning("separator_differs", text)
+        yield warning("separator_differs", text, is_advisory=not changed)
     following = before.removeprefix(old)[:1]
     is_sibling = old and not had_separator and following not in (b"", *_SEPARATORS)
     if (
@@ -45,7 +50,8 @@ def file_warnings(
             old=_quote_key(before),
             new=_quote_key(after),
         )
-        yield warning("separator_differs", text)
+        is_harmless = not (changed or options.rename)
+        yield warning("separator_differs", text, is_advisory=is_harmless)
     limit = cluster.options.get("max_request_bytes") or DEFAULT_MAX_REQUEST_BYTES
     count, first = keys.find_larger(limit - _REQUEST_OVERHEAD)
     if count:
@@ -56,7 +62,7 @@ def file_warnings(
             count=count,
             key=_quote_key(first),
         )
-        yield warning("keys_too_large", text)
+        yield warning("keys_too_large", text, is_advisory=True)
 
 
 def no_values_warnings(
@@ -67,12 +73,12 @@ def no_values_warnings(
             "Every value in the file is empty, as in an export with --keys-only. The "
             "import would erase the values of existing keys."
         )
-        yield warning("empty_values", text, is_advisory=False)
+        yield warning("empty_values", text)
     elif added and keys.format != FileFormat.COPY and not keys.has_values():
         text = say(
             "Every value in the file is empty, as in an export with --keys-only."
         )
-        yield warning("empty_values", text)
+        yield warning("empty_values", text, is_advisory=True)
 
 
 def rename_warnings(*, changed: int, kept: int, remaining: int) -> Iterator[Problem]:
@@ -89,13 +95,13 @@ def rename_warnings(*, changed: int, kept: int, remaining: int) -> Iterator[Prob
             "{count} old keys will remain: they have a lease, or their new names are "
             "taken.",
         )
-        yield warning(OLD_KEYS_REMAIN, text)
+        yield warning(OLD_KEYS_REMAIN, text, is_advisory=True)
     elif remaining:
         text = say(
             "Old keys that will remain because they have a lease: {count}.",
             count=remaining,
         )
-        yield warning(OLD_KEYS_REMAIN, text)
+        yield warning(OLD_KEYS_REMAIN, text, is_advisory=True)
 
 
 def explain_lease_loss(keys: StagedKeys, cluster_id: str) -> Text:

@@ -187,7 +187,7 @@ def _compare_keys(
     )
     problems = [
         *_quota_problems(cluster, needed),
-        *file_warnings(cluster, keys, options),
+        *file_warnings(cluster, keys, options, changed=changed),
         *no_values_warnings(keys, added=added, changed=changed),
         *kubernetes_warnings(found.kubernetes, selection),
     ]
@@ -201,7 +201,7 @@ def _compare_keys(
         text = say(
             "{first} {second}", first=describe_lost_leases(permanent), second=why
         )
-        problems.append(warning("leases_dropped", text))
+        problems.append(warning("leases_dropped", text, is_advisory=True))
     if options.rename:
         problems += rename_warnings(changed=changed, kept=kept, remaining=remaining)
     return ImportPreview(

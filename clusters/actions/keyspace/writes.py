@@ -15,7 +15,7 @@ from clusters.actions.key_requests import request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
-from clusters.core.errors import ConflictError, NotFoundError, Problem
+from clusters.core.errors import ConflictError, NotFoundError, Problem, warning_problem
 from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.formats import ValueFormat, detect_syntax, find_syntax_error
 from clusters.core.keyspace.limits import MAX_DELETED_KEYS, MAX_TTL_SECONDS
@@ -184,13 +184,7 @@ def _syntax_warnings(
             syntax=syntax.upper(),
             line=line,
         )
-        yield Problem(
-            field="accept",
-            code=INVALID_SYNTAX,
-            text=text,
-            can_accept=True,
-            is_advisory=True,
-        )
+        yield warning_problem("accept", INVALID_SYNTAX, text)
 
 
 def _describe(

@@ -27,7 +27,6 @@ from clusters.core.errors import (
 )
 from clusters.core.etcd.releases import NEWEST
 from clusters.core.interrupts import raise_if_interrupted
-from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.rollouts.fields import MAX_CLUSTERS
 from clusters.core.rollouts.file import Definition, read_definitions
 from clusters.core.text import Text, say
@@ -199,7 +198,8 @@ def _preview(
     busy = set(turns.values_list("cluster_name", flat=True))
     for plan in (each for each in plans if each.name in busy):
         plan.notes.append(translate(_describe_busy(plan.name)))
-    problems = unaccepted_problems(collect_problems(plans), accept, strict=True)
+    found = collect_problems(plans)
+    problems = tuple(p for p in found if not (p.can_accept and p.code in accept))
     return replace(_describe(plans, in_window=in_window), problems=problems)
 
 

@@ -1,6 +1,5 @@
 """Issue and revoke client certificates."""
 
-from collections.abc import Collection
 from dataclasses import asdict
 from datetime import timedelta
 from typing import TYPE_CHECKING
@@ -8,15 +7,12 @@ from typing import TYPE_CHECKING
 from django.db import transaction
 from django.utils import timezone
 
-from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import record
 from clusters.actions.authentication import read_unknown_auth
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.actions.tls.delivery import request_delivery
-from clusters.core.auth.access_warnings import certificate_warnings
-from clusters.core.auth.state import AuthState
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import (
@@ -27,12 +23,12 @@ from clusters.core.tls.client_certificates import (
     validate_request,
 )
 from clusters.models import CertificateAuthority, ClientCertificate, Cluster
-from clusters.models.auth import known_clients
 from clusters.models.certificate import TlsKeysLostError
 from clusters.models.tls.authorities import signing_pair
 from clusters.queries.advisory import report_advisory
-from clusters.queries.authentication import is_auth_enabled, last_known_auth
+from clusters.queries.authentication import is_auth_enabled
 from clusters.queries.health.superseded import find_revocation_warning
+from clusters.queries.tls.certificate_access import find_certificate_warnings
 from clusters.queries.tls.client_certificates import (
     IssuedCertificate,
     build_row,
@@ -55,7 +51,6 @@ def issue_certificate(
     name: str,
     for_gateway: bool = False,
     days: int = DEFAULT_DAYS,
-    accept: Collection[str] = (),
 ) -> IssuedCertificate:
     """Sign a certificate for a new key, and warn if etcd would allow it nothing.
 
@@ -68,10 +63,9 @@ def issue_certificate(
     if is_auth_enabled(cluster_name):
         # The last known state: issuing must work without a worker or a quorum.
         read_unknown_auth(actor, cluster_name)
-        state, _seen_at = last_known_auth(cluster_name) or (AuthState(), None)
-        clients = known_clients(cluster)
-        found = certificate_warnings(name, clients, state, for_gateway=for_gateway)
-        require_accepted(actor, found, accept)
+        report_advisory(
+            find_certificate_warnings(cluster_name, name, for_gateway=for_gateway)
+        )
     return sign_certificate(
         actor, cluster_name, name, for_gateway=for_gateway, days=days
     )

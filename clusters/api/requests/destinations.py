@@ -66,7 +66,9 @@ class SnapshotDeleteQuery(StrictSerializer):
     """Accepted warnings about the snapshot's copies."""
 
     accept = text_parameter(
-        "`foreign_copy`, to delete a copy that another panel made.", max_length=300
+        "Codes of warnings to accept, separated by commas: `base_snapshot`, or "
+        "`foreign_copy` to delete a copy that another panel made.",
+        max_length=300,
     )
 
 
@@ -77,7 +79,8 @@ class PlaceDeleteQuery(StrictSerializer):
         "The destination's name again, as confirmation. Required.", max_length=100
     )
     accept = text_parameter(
-        "`only_key`, to delete its key even if that may be the only one, and the keys "
-        "that were kept for its address.",
+        "Codes separated by commas. `only_copies` accepts that warning. `only_key` "
+        "deletes its key even if that may be the only one, and the keys that were kept "
+        "for its address.",
         max_length=300,
     )

@@ -90,6 +90,9 @@ class StoreDeleteQuery(StrictSerializer):
     confirm = text_parameter(
         "The store's name again, as confirmation. Required.", max_length=100
     )
+    accept = text_parameter(
+        "Codes of warnings to accept, separated by commas.", max_length=300
+    )
 
 
 class TokenListQuery(PageQuery):

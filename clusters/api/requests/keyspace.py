@@ -256,6 +256,7 @@ class KeyValueBody(StrictSerializer):
         max_value=limits.MAX_TTL_SECONDS,
         help_text="The seconds after which a new key expires. 0: never.",
     )
+    accept = optional_list("Codes of warnings to accept: `invalid_syntax`.")
 
     def validate_value_base64(self, text: str) -> bytes:
         try:
@@ -273,6 +274,7 @@ class KeyValueBody(StrictSerializer):
             "value": value,
             "mod_revision": attrs["mod_revision"],
             "ttl": attrs["ttl"],
+            "accept": attrs.get("accept", ()),
         }
 
 

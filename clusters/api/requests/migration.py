@@ -22,6 +22,16 @@ class MigrationTargetQuery(StrictSerializer):
     )
 
 
+class MigrationEndQuery(StrictSerializer):
+    """Accepted warnings about what only the source has."""
+
+    accept = text_parameter(
+        "Codes of warnings to accept, separated by commas: `late_writes_uncopied`, "
+        "`late_users_uncopied`.",
+        max_length=300,
+    )
+
+
 class RehearsalBody(StrictSerializer):
     """The target of a migration."""
 

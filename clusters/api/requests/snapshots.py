@@ -18,6 +18,7 @@ from clusters.api.requests.base import (
     optional_flag,
     optional_list,
     optional_text,
+    text_parameter,
 )
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.quantities import HOUR, SECOND
@@ -40,11 +41,11 @@ class UploadQuery(StrictSerializer):
     """The cluster name and accepted warnings for an uploaded snapshot."""
 
     name = optional_text("Name of the source cluster. Default: uploaded.")
-    accept = serializers.ChoiceField(
-        choices=["member_database"],
-        required=False,
-        help_text="Accept a member's database or data directory, even though it may "
-        "lack the newest writes.",
+    accept = text_parameter(
+        "Codes of warnings to accept, separated by commas: `member_database` for a "
+        "member's database or data directory, `files_ignored` for an archive with "
+        "other files. Both may lack the newest writes.",
+        max_length=300,
     )
 
 

@@ -33,6 +33,7 @@ from clusters.api.requests.migration import (
     CutOverBody,
     CutOverPreviewBody,
     LateCopyBody,
+    MigrationEndQuery,
     MigrationTargetQuery,
     RehearsalBody,
     ResolutionBody,
@@ -79,11 +80,12 @@ class Migration(KeysApiView):
     @extend_schema(
         operation_id="end_migration",
         summary="Forget a migration, and change neither cluster",
+        parameters=[MigrationEndQuery],
         responses={204: None},
     )
     def delete(self, request: Request, name: str) -> Response:
-        parse_query(request, NoQuery)
-        end_migration(self.get_actor(), name)
+        accept = parse_query(request, MigrationEndQuery)["accept"]
+        end_migration(self.get_actor(), name, accept=accept.split(","))
         return Response(status=status.HTTP_204_NO_CONTENT)
 
 

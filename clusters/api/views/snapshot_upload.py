@@ -59,6 +59,6 @@ class Snapshots(snapshots.Snapshots):
         with actions.upload_snapshot(self.get_actor(), name=name, size=size) as upload:
             while chunk := request.read(CHUNK_BYTES):
                 upload.write(chunk)
-            row = upload.keep(accept=[query["accept"]] if "accept" in query else [])
+            row = upload.keep(accept=query["accept"].split(","))
         body = serialize(SnapshotAnswer, queries.snapshot_row(row.pk))
         return Response(body, status=status.HTTP_201_CREATED)

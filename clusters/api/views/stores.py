@@ -131,7 +131,12 @@ class Store(StoreApiView):
     )
     def delete(self, request: Request, name: str) -> Response:
         query = parse_query(request, StoreDeleteQuery)
-        operation = actions.delete_store(self.get_actor(), name, **query)
+        operation = actions.delete_store(
+            self.get_actor(),
+            name,
+            confirm=query["confirm"],
+            accept=query["accept"].split(","),
+        )
         if operation is None:
             return Response(status=status.HTTP_204_NO_CONTENT)
         return accepted_response(operation)

@@ -1,10 +1,10 @@
-"""Advisory warnings about credentials that allow nothing, or more than it seems."""
+"""Warnings about credentials that allow nothing, or more than it seems."""
 
 from collections.abc import Iterator
 
 from clusters.core.auth.applications import is_open_ended
 from clusters.core.auth.change import AuthChange, ChangeKind
-from clusters.core.auth.clients import Clients, advisory_warning, join_names
+from clusters.core.auth.clients import Clients, advisory_warning, join_names, warning
 from clusters.core.auth.permissions import KeyRange, Scope, format_key
 from clusters.core.auth.state import ROOT, AuthState
 from clusters.core.errors import Problem
@@ -88,14 +88,14 @@ def _prefix_warnings(role: str, keys: KeyRange, after: AuthState) -> Iterator[Pr
             "of other applications. A prefix such as /{name}/ keeps them apart.",
             name=role,
         )
-        yield advisory_warning("prefix_wide", text)
+        yield warning("prefix_wide", text)
     elif is_open_ended(keys.key.decode(errors="replace")):
         text = say(
             "The prefix {prefix} also covers keys such as {prefix}2/x. To exclude "
             "them, use {prefix}/ instead.",
             prefix=prefix,
         )
-        yield advisory_warning("prefix_wide", text)
+        yield warning("prefix_wide", text)
     sharing = [
         other
         for other, permissions in after.roles.items()
@@ -110,7 +110,7 @@ def _prefix_warnings(role: str, keys: KeyRange, after: AuthState) -> Iterator[Pr
             prefix=prefix,
             roles=join_names(sharing),
         )
-        yield advisory_warning("prefix_shared", text)
+        yield warning("prefix_shared", text)
 
 
 def _earlier_certificate_warnings(name: str, clients: Clients) -> Iterator[Problem]:
@@ -121,7 +121,7 @@ def _earlier_certificate_warnings(name: str, clients: Clients) -> Iterator[Probl
             name=name,
             revoke=f"etcdpanel certificate revoke {clients.cluster} SERIAL",
         )
-        yield advisory_warning("earlier_certificates", text)
+        yield warning("earlier_certificates", text)
 
 
 def _add_command(clients: Clients) -> str:

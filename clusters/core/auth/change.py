@@ -37,8 +37,7 @@ class AuthChange:
     """A request about the user or role `name`, or about authentication as a whole.
 
     `password` is root's when enabling, and None if none was given. `create_users` gives
-    the client certificates that would be refused a user with access to all keys. With
-    `asks_acceptance`, advisory warnings must be accepted too.
+    the client certificates that would be refused a user with access to all keys.
     """
 
     kind: ChangeKind
@@ -51,7 +50,6 @@ class AuthChange:
     revoke: tuple[Permission, ...] = ()
     create_users: bool = False
     accept: tuple[str, ...] = ()
-    asks_acceptance: bool = False
 
     def as_json(self) -> dict[str, Any]:
         """Return everything but the password."""
@@ -64,7 +62,6 @@ class AuthChange:
             "revoke": [permission.as_json() for permission in self.revoke],
             "create_users": self.create_users,
             "accept": list(self.accept),
-            "asks_acceptance": self.asks_acceptance,
         }
 
     @classmethod
@@ -79,7 +76,6 @@ class AuthChange:
             revoke=tuple(map(Permission.from_json, stored["revoke"])),
             create_users=stored["create_users"],
             accept=tuple(stored["accept"]),
-            asks_acceptance=stored.get("asks_acceptance", False),
         )
 
 

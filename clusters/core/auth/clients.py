@@ -96,7 +96,7 @@ def gateway_warning(cluster: str, tls: TlsMode) -> Problem:
             "leader. Each needs a user with a password ({add}).",
             add=f"etcdpanel etcd-user add {cluster} NAME --role ROLE",
         )
-    return advisory_warning("gateway_clients_refused", text)
+    return warning("gateway_clients_refused", text)
 
 
 def refused_certificates_warning(names: Sequence[str]) -> Problem:

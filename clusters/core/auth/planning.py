@@ -49,8 +49,7 @@ def plan_calls(change: AuthChange, now: PlanningContext) -> tuple[AuthCall, ...]
     """Return the calls in order; raise PanelError, also for unaccepted warnings."""
     calls = tuple(_PLANNERS[change.kind](change, now))
     found = tuple(_warnings(change, now, predict(now.state, *calls)))
-    strict = change.asks_acceptance
-    if problems := unaccepted_problems(found, change.accept, strict=strict):
+    if problems := unaccepted_problems(found, change.accept):
         raise SpecError(problems)
     return calls
 

@@ -7,6 +7,7 @@ from clusters.core.auth.clients import (
     advisory_warning,
     join_names,
     refused_certificates_warning,
+    warning,
 )
 from clusters.core.auth.state import ROOT, AuthState
 from clusters.core.errors import Problem
@@ -30,8 +31,7 @@ def restore_warnings(
     admitted = [n for n in clients.names if not now.enabled or now.has_access(n)]
     refused = [name for name in admitted if not then.has_access(name)]
     if refused:
-        direct = refused_certificates_warning(refused)
-        yield advisory_warning(direct.code, direct.text)
+        yield refused_certificates_warning(refused)
     losing = [
         user
         for user in now.users
@@ -44,7 +44,7 @@ def restore_warnings(
             "restored data has earlier ones or lacks the user: {names}.",
             names=join_names(losing),
         )
-        yield advisory_warning("users_lose_access", text)
+        yield warning("users_lose_access", text)
     returning = [
         user
         for user in then.users
@@ -56,7 +56,7 @@ def restore_warnings(
             "even if they were removed: {names}.",
             names=join_names(returning),
         )
-        yield advisory_warning("users_return", text)
+        yield warning("users_return", text)
 
 
 def restart_clients_warning() -> Problem:
@@ -68,7 +68,7 @@ def enabling_restore_warning() -> Problem:
         "Authentication is off now, but on in the restored data. Clients without a "
         "user will be refused, and so will curl, Patroni and APISIX unless they log in."
     )
-    return advisory_warning("enables_authentication", text)
+    return warning("enables_authentication", text)
 
 
 def unknown_users_warning() -> Problem:
@@ -76,7 +76,7 @@ def unknown_users_warning() -> Problem:
         "The panel cannot compare the current users with those of the restored data. "
         "Users that were added since then will be refused, and removed ones return."
     )
-    return advisory_warning("users_not_compared", text)
+    return warning("users_not_compared", text)
 
 
 def _exceeds(one: AuthState, other: AuthState, user: str) -> bool:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.errors import Problem, warning_problem
 from clusters.core.text import Text, say, say_count
 
 
@@ -61,4 +61,4 @@ def emptying_warnings(
     """Yield a warning about data without keys, unless the cluster has none either."""
     if afterwards == 0 and now != 0:
         text = say("This data has no keys, so {name} would be empty.", name=name)
-        yield advisory_problem("accept", "empties_cluster", text)
+        yield warning_problem("accept", "empties_cluster", text)

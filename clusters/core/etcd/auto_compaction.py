@@ -7,7 +7,7 @@ import math
 import re
 from collections.abc import Iterator, Mapping
 
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.errors import Problem, advisory_problem, warning_problem
 from clusters.core.text import Text, say
 
 _FIELD = "options.auto_compaction_retention"
@@ -86,7 +86,7 @@ def compaction_warnings(
             "for the new mode.",
             count=str(value),
         )
-        yield advisory_problem("options", "retention_unit_changes", text)
+        yield warning_problem("options", "retention_unit_changes", text)
 
 
 def auto_compacts(options: Mapping[str, object]) -> bool:

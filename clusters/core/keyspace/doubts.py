@@ -24,10 +24,10 @@ class Doubts:
     def add(
         self, line: int, why: Text, code: str = AMBIGUOUS, *, refuses: bool = False
     ) -> None:
-        """Line 0 is the whole file. With `refuses`, programs must accept it too."""
+        """Line 0 is the whole file. With `refuses`, it always needs acceptance."""
         self._first.setdefault(why.template, (code, line, why))
         self._counts[why.template] += 1
-        if refuses:
+        if refuses or code == INCOMPLETE:
             self._refusing.add(code)
 
     def to_problems(self) -> Iterator[Problem]:
@@ -43,7 +43,7 @@ class Doubts:
             yield warning(code, text, is_advisory=code not in self._refusing)
 
 
-def warning(code: str, text: Text, *, is_advisory: bool = True) -> Problem:
+def warning(code: str, text: Text, *, is_advisory: bool = False) -> Problem:
     return Problem(
         field="accept", code=code, text=text, can_accept=True, is_advisory=is_advisory
     )

@@ -13,9 +13,6 @@ from clusters.core.members.move_arguments import WAIT_FOR_CLIENTS, parse_host_na
 from clusters.core.members.tls_actions import TLS_ACTIONS
 from clusters.core.provisioning.fields import FieldKind
 from clusters.core.reconfiguration.space import (
-    HISTORY_LOST,
-    MEMBER_PAUSES,
-    MEMBERS_RESTART,
     SPACE_OPTIONS,
 )
 from clusters.core.text import say
@@ -564,7 +561,6 @@ CLUSTER_ACTIONS = (
         path="fix-space/",
         url_name="cluster_fix_space",
         option_names=SPACE_OPTIONS,
-        stated_warnings=(HISTORY_LOST, MEMBERS_RESTART, MEMBER_PAUSES),
         may_need_confirm=True,
         label=say("Fix the space shortage…"),
         summary=say("Reclaim space, and set the quota and auto-compaction."),

@@ -75,7 +75,6 @@ class ClusterAction:
     permission: what a user needs to run it. Every user may preview it.
     edits_settings: whether it takes etcd options and container settings.
     option_names: the etcd options that it takes, if it takes only some.
-    stated_warnings: the codes that its page states, and that its button accepts.
     may_need_confirm: whether the user may have to type a name to confirm it.
     """
 
@@ -97,7 +96,6 @@ class ClusterAction:
     permission: Literal["change", "manage_users"] = "change"
     edits_settings: bool = False
     option_names: tuple[str, ...] = ()
-    stated_warnings: tuple[str, ...] = ()
     may_need_confirm: bool = False
 
     @property

@@ -8,7 +8,11 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from clusters.core.errors import Problem, advisory_problem, field_problem
+from clusters.core.errors import (
+    Problem,
+    field_problem,
+    warning_problem,
+)
 from clusters.core.etcd.topology import MAX_SIZE, SIZES, quorum
 from clusters.core.health.addresses import ADDRESS_NOT_HERE
 from clusters.core.hosts.validation import unusable_host_problems
@@ -238,7 +242,7 @@ def survivor_warnings(
             "recover the cluster instead.",
             name=member.name,
         )
-        yield advisory_problem("accept", "stops_answering", text)
+        yield warning_problem("accept", "stops_answering", text)
 
 
 def _lost_problem(member: MemberSpec) -> Problem:

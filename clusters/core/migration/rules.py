@@ -6,7 +6,7 @@ from clusters.core.advice.evidence import Evidence
 from clusters.core.backups.history import History
 from clusters.core.backups.manifest import get_snapshot_id
 from clusters.core.backups.restore_settings import raised_quota
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.errors import Problem, warning_problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.etcd.v2_keys import MIGRATION_ADVICE
 from clusters.core.spec import ClusterSpec
@@ -141,7 +141,7 @@ def uncopied_users_warning(source: str) -> Problem:
         "panel does not copy these changes: repeat them on the migration's target.",
         name=source,
     )
-    return advisory_problem("accept", USERS_UNCOPIED, text)
+    return warning_problem("accept", USERS_UNCOPIED, text)
 
 
 def unchecked_users_warning(source: str) -> Problem:
@@ -150,7 +150,7 @@ def unchecked_users_warning(source: str) -> Problem:
         "changed since its cut-over. Repeat any such change on the migration's target.",
         name=source,
     )
-    return advisory_problem("accept", USERS_UNCOPIED, text)
+    return warning_problem("accept", USERS_UNCOPIED, text)
 
 
 def finished_problem(name: str) -> Problem:

@@ -49,11 +49,7 @@ def find_attached(found: Sequence[Dependent]) -> list[Dependent]:
 
 
 def dependent_problems(name: str, found: Sequence[Dependent]) -> list[Problem]:
-    """Return the problems of volumes in use, and of attached containers.
-
-    What does not make the removal fail is only advisory, because such deletes have
-    always succeeded: stopped containers on the network, and foreign units or processes.
-    """
+    """Return the problems of volumes in use, and of attached containers."""
     problems = []
     if any(one.blocks_removal for one in found):
         text = join_sentences(*explain_volumes_in_use(name, found))
@@ -65,7 +61,6 @@ def dependent_problems(name: str, found: Sequence[Dependent]) -> list[Problem]:
             code=DATA_USED_ELSEWHERE,
             text=join_sentences(describe_data_in_use(found), advice),
             can_accept=True,
-            is_advisory=True,
         )
         problems.append(problem)
     if attached := find_attached(found):
@@ -80,7 +75,6 @@ def dependent_problems(name: str, found: Sequence[Dependent]) -> list[Problem]:
             code=CONTAINERS_ATTACHED,
             text=join_sentences(describe_attached(name, attached), effect),
             can_accept=True,
-            is_advisory=not any(one.is_running for one in attached),
         )
         problems.append(problem)
     return problems

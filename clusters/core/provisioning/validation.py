@@ -58,13 +58,10 @@ def request_problems(
 
 
 def unaccepted_problems(
-    problems: Sequence[Problem], accept: Collection[str], *, strict: bool = False
+    problems: Sequence[Problem], accept: Collection[str]
 ) -> tuple[Problem, ...]:
-    """Return the blocking problems: errors, and warnings that were not accepted.
-
-    Advisory warnings block only if `strict`.
-    """
-    blocking = (p for p in problems if strict or not p.is_advisory)
+    """Return the blocking problems: errors, and warnings that were not accepted."""
+    blocking = (p for p in problems if not p.is_advisory)
     return tuple(p for p in blocking if not (p.can_accept and p.code in accept))
 
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.errors import Problem, warning_problem
 from clusters.core.etcd.auto_compaction import compaction_warnings
 from clusters.core.etcd.fixed_flags import without_fixed
 from clusters.core.etcd.option_values import Value, without_default_zeros
@@ -89,7 +89,7 @@ def _lease_remainder_warning() -> Problem:
         "time that it had left at its last checkpoint, so it can expire while a client "
         "keeps it alive. Afterwards, restart the clients that hold such leases."
     )
-    return advisory_problem("options", "lease_remainders", text)
+    return warning_problem("options", "lease_remainders", text)
 
 
 def quota_problems(options: Options, db_size: int) -> Iterator[Problem]:

@@ -75,7 +75,7 @@ class Command(DisconnectCommand):
                 accept=accept,
             )
 
-        question = _("Detach them, and delete the cluster? [y/N] ")
+        question = _("Continue anyway? [y/N] ")
         operation = with_accepted_warnings(self, args, delete, question)
         if operation.rules.creates_cluster:  # its rollback removes the same things
             self.expected_states = (

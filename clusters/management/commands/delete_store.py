@@ -2,6 +2,7 @@
 
 from argparse import Namespace
 from dataclasses import asdict
+from functools import partial
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -10,7 +11,11 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
-from clusters.management.prompts import read_confirmation
+from clusters.management.prompts import (
+    add_accept,
+    read_confirmation,
+    with_accepted_warnings,
+)
 from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress, StorePage
 
@@ -29,6 +34,7 @@ class Command(OperationStartCommand):
             metavar="NAME",
             help=_("the name again; this deletes its tokens"),
         )
+        add_accept(parser)
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
@@ -38,7 +44,13 @@ class Command(OperationStartCommand):
         confirm = read_confirmation(
             self, args, store.name, _("Type %s to delete it: "), [unused]
         )
-        operation = actions.delete_store(self.actor, store.name, confirm=confirm)
+        delete = partial(actions.delete_store, self.actor, store.name, confirm=confirm)
+        operation = with_accepted_warnings(
+            self,
+            args,
+            lambda accept: delete(accept=accept),
+            _("Continue anyway? [y/N] "),
+        )
         if operation is None:
             return self._report_removed(args, store)
         if operation.rules.creates_cluster:  # its rollback removes the same things

@@ -8,6 +8,7 @@ from django.utils.translation import gettext_noop
 
 from clusters.actions.migration.requests import end_migration
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.prompts import add_accept, with_accepted_warnings
 
 
 class Command(PanelCommand):
@@ -19,9 +20,15 @@ class Command(PanelCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster (source or target)"))
+        add_accept(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        end_migration(self.actor, args.name)
+        with_accepted_warnings(
+            self,
+            args,
+            lambda accept: end_migration(self.actor, args.name, accept=accept),
+            _("Continue anyway? [y/N] "),
+        )
         if args.json:
             self.print_json({"cluster": args.name, "ended": True})
         else:

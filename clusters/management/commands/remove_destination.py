@@ -2,6 +2,7 @@
 
 from argparse import Namespace
 from dataclasses import asdict
+from functools import partial
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -9,7 +10,11 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.prompts import add_accept, read_confirmation
+from clusters.management.prompts import (
+    add_accept,
+    read_confirmation,
+    with_accepted_warnings,
+)
 
 
 class Command(PanelCommand):
@@ -29,8 +34,11 @@ class Command(PanelCommand):
         confirm = read_confirmation(
             self, args, destination.name, _("Type %s to remove it: ")
         )
-        actions.remove_destination(
-            self.actor, destination.name, confirm=confirm, accept=args.accept
+        remove = partial(
+            actions.remove_destination, self.actor, destination.name, confirm=confirm
+        )
+        with_accepted_warnings(
+            self, args, lambda accept: remove(accept=accept), _("Do it anyway? [y/N] ")
         )
         if args.json:
             self.print_json(asdict(destination))

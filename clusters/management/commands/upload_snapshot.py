@@ -11,7 +11,7 @@ from clusters import actions, queries
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.data_directory import database_path
 from clusters.management.files import STANDARD_INPUT, read_chunks
-from clusters.management.prompts import with_accepted_warnings
+from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.management.snapshots import snapshot_table
 
 
@@ -32,13 +32,7 @@ class Command(PanelCommand):
             default="",
             help=_("name of the source cluster (default: from the file name)"),
         )
-        parser.add_argument(
-            "--accept",
-            action="append",
-            default=[],
-            metavar="CODE",
-            help=_("member_database: accept that the newest writes may be missing"),
-        )
+        add_accept(parser)
 
     def run(self, args: Namespace) -> ExitCode:
         file_name = "" if args.file == STANDARD_INPUT else args.file

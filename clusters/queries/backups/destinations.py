@@ -9,7 +9,12 @@ from django.db.models import Count, Max, Q, Sum
 
 from clusters.core.backups.key_file import KEY_FILE, describe_other_key
 from clusters.core.backups.sas_tokens import sas_expiry
-from clusters.core.errors import NotFoundError, Problem, advisory_problem
+from clusters.core.errors import (
+    NotFoundError,
+    Problem,
+    advisory_problem,
+    warning_problem,
+)
 from clusters.core.text import say
 from clusters.core.tls_state import TlsMode
 from clusters.models import (
@@ -157,14 +162,7 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
     row = Snapshot.objects.get(pk=snapshot_id)
     base = say("Part of the change log cannot be restored without this snapshot.")
     is_base = row.key in load_window(row.cluster_uuid).retained_keys
-    advisory = Problem(
-        field="accept",
-        code="base_snapshot",
-        text=base,
-        can_accept=True,
-        is_advisory=True,
-    )
-    found = (advisory,) if is_base else ()
+    found = (warning_problem("accept", "base_snapshot", base),) if is_base else ()
     if not names:
         return found
     text = say(
@@ -199,7 +197,7 @@ def removal_warnings(
                 name=destination.name,
                 count=count,
             )
-        yield advisory_problem("accept", "only_copies", text)
+        yield warning_problem("accept", "only_copies", text)
 
 
 def kept_key_warning(destination: Destination) -> Problem:

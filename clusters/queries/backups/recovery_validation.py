@@ -11,7 +11,7 @@ from clusters.core.backups.point_in_time import (
     describe_recorded_source,
 )
 from clusters.core.clock import format_time
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, warning_problem
 from clusters.core.etcd.releases import is_newer_line
 from clusters.core.health.stopped import stopped_problem
 from clusters.core.health.superseded import MAY_SERVE
@@ -117,10 +117,7 @@ def _several_histories(
         "The recovery continues the survivors' history, which is one of several."
     )
     text = join_sentences(first, *choices)
-    code = "other_history"
-    return [
-        Problem(field="name", code=code, text=text, can_accept=True, is_advisory=True)
-    ]
+    return [warning_problem("name", "other_history", text)]
 
 
 def _old_quorum_warnings(relocation: Relocation, needed: int) -> Iterator[Problem]:
@@ -132,9 +129,7 @@ def _old_quorum_warnings(relocation: Relocation, needed: int) -> Iterator[Proble
         "panel warns of them until it has disabled them, or you remove their hosts.",
         hosts=", ".join(dict.fromkeys(member.host for member in away)),
     )
-    yield Problem(
-        field="name", code=MAY_SERVE, text=text, can_accept=True, is_advisory=True
-    )
+    yield warning_problem("name", MAY_SERVE, text)
 
 
 def _no_data_message(name: str, relocation: Relocation) -> Text:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from clusters.core.auth.restore import restart_clients_warning
 from clusters.core.backups.key_counts import emptying_warnings
 from clusters.core.backups.point_in_time import UnknownLeases
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.errors import Problem, warning_problem
 from clusters.core.text import Text, Value, quote, say, with_details
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.clusters.restores import find_cut_over_of
@@ -39,7 +39,7 @@ class RestoredData:
 def replacement_warnings(
     cluster: Cluster, data: RestoredData, keys_now: int | None
 ) -> Iterator[Problem]:
-    """Yield advisory warnings about the keys, a cut-over and the clients."""
+    """Yield warnings about the keys, a cut-over and the clients."""
     yield from emptying_warnings(cluster.name, keys_now, data.keys)
     if data.source and data.revision:
         yield from _cut_over_warnings(cluster, data.source.key, data.revision)
@@ -62,7 +62,7 @@ def _cut_over_warnings(cluster: Cluster, key: str, revision: int) -> Iterator[Pr
             "the later writes to {source}. To get those, cut over again instead.",
             source=name_source(then),
         )
-        yield advisory_problem("accept", REDOES_CUT_OVER, text)
+        yield warning_problem("accept", REDOES_CUT_OVER, text)
     elif now:
         yield _earlier_data_warning(cluster, now)
 
@@ -76,14 +76,14 @@ def _earlier_data_warning(cluster: Cluster, cut_over: Operation) -> Problem:
             "data from after the cut-over, or restore this as a new cluster.",
             **names,
         )
-        return advisory_problem("accept", TOOK_PORTS, text)
+        return warning_problem("accept", TOOK_PORTS, text)
     text = say(
         "This data is from before the cut-over from {source}. {name} loses the "
         "source's data and all later writes, so move its clients back to {source} "
         "first.",
         **names,
     )
-    return advisory_problem("accept", UNDOES_CUT_OVER, text)
+    return warning_problem("accept", UNDOES_CUT_OVER, text)
 
 
 def name_source(cut_over: Operation) -> Text:

@@ -14,8 +14,8 @@ from clusters.core.backups.change_log import (
 )
 from clusters.core.backups.retention import RetentionRule, select_expired
 from clusters.core.clock import format_time
-from clusters.core.errors import Problem, advisory_problem
-from clusters.core.text import Text, say, say_count
+from clusters.core.errors import Problem, advisory_problem, warning_problem
+from clusters.core.text import say, say_count
 from clusters.models import Destination, Snapshot, SnapshotSchedule
 from clusters.models.change_log import load_window
 from clusters.models.snapshot import find_lost_keys
@@ -94,10 +94,7 @@ def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleVi
     going = _snapshots_to_delete(name, rule) if after.hours else ()
     problems = (
         *_deletion_warnings(going),
-        *(
-            advisory_problem(field_name, LESS_PROTECTION, text)
-            for field_name, text in _find_reductions(before, after)
-        ),
+        *_protection_warnings(before, after),
         *(_window_warnings(name, after) if keeps_less_log(before, after) else ()),
     )
     return replace(after, going=going, problems=problems)
@@ -112,26 +109,26 @@ def keeps_less_log(before: ScheduleView, after: ScheduleView) -> bool:
     )
 
 
-def _find_reductions(
+def _protection_warnings(
     before: ScheduleView, after: ScheduleView
-) -> Iterator[tuple[str, Text]]:
-    """Yield each field by which the change ends or shortens protection."""
+) -> Iterator[Problem]:
+    """Yield a warning for backups that end, and a note for each reduced field."""
     if before.hours is None:
         return
     if before.continuous and not after.continuous:
-        yield (
-            "continuous",
-            say("Continuous backup ends. Later writes are not recorded."),
-        )
+        text = say("Continuous backup ends. Later writes are not recorded.")
+        yield warning_problem("continuous", LESS_PROTECTION, text)
     if after.hours is None:
-        yield "hours", say("Scheduled snapshots end. Existing ones are kept.")
+        text = say("Scheduled snapshots end. Existing ones are kept.")
+        yield warning_problem("hours", LESS_PROTECTION, text)
         return
     is_recorded = before.continuous and after.continuous
-    for name, text in _REDUCTIONS.items():
+    for name, template in _REDUCTIONS.items():
         old, new = getattr(before, name), getattr(after, name)
         is_less = new > old if name in ("hours", "upload_seconds") else new < old
         if is_less and (is_recorded or name not in ("window_hours", "upload_seconds")):
-            yield name, replace(text, params={"old": old, "new": new})
+            text = replace(template, params={"old": old, "new": new})
+            yield advisory_problem(name, LESS_PROTECTION, text)
 
 
 def _window_warnings(name: str, after: ScheduleView) -> Iterator[Problem]:
@@ -145,7 +142,7 @@ def _window_warnings(name: str, after: ScheduleView) -> Iterator[Problem]:
             start=format_time(first),
             end=format_time(start),
         )
-        yield advisory_problem("window_hours", "window_shortened", text)
+        yield warning_problem("window_hours", "window_shortened", text)
 
 
 def describe_uploads(schedule: ScheduleView) -> str:

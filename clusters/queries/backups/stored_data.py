@@ -23,7 +23,7 @@ class KeyDropWarning(Problem):
 def chosen_data_warnings(
     cluster_uuid: str, data: RestoredData, keys_now: int | None = None
 ) -> Iterator[Problem]:
-    """Yield the advisory warnings about a choice from that cluster's history.
+    """Yield the warnings about a choice from that cluster's history.
 
     Every restore, in place or as a new cluster, and every recovery asks this.
     """
@@ -39,7 +39,6 @@ def chosen_data_warnings(
             code=AFTER_KEY_DROP,
             text=drop.describe(),
             can_accept=True,
-            is_advisory=True,
             offer=str(Snapshot.id_of(drop.offer.key)) if drop.offer else "",
         )
 

@@ -8,7 +8,7 @@ from typing import Any
 from django.utils import timezone
 
 from clusters.core.auth.restore import unknown_users_warning
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.errors import Problem, advisory_problem, warning_problem
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, Value, say
@@ -126,7 +126,7 @@ def _cut_over_problems(cluster: Cluster) -> Iterator[Problem]:
             "and all later writes, so move its clients back to {source} first.",
             **names,
         )
-        yield advisory_problem("accept", UNDOES_CUT_OVER, text)
+        yield warning_problem("accept", UNDOES_CUT_OVER, text)
 
 
 def _explain_ports(cluster: Cluster, cut_over: Operation) -> Text:

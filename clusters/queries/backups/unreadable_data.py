@@ -11,7 +11,7 @@ from clusters.core.backups.choice import Choice, list_newest
 from clusters.core.backups.history import History
 from clusters.core.backups.manifest import parse_key
 from clusters.core.clock import format_time
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.errors import Problem, warning_problem
 from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.models import ChangeSegment, Destination, Snapshot
 from clusters.models.backups.history import load_history
@@ -85,7 +85,7 @@ def unreadable_data_warnings(cluster_uuid: str, revision: int) -> Iterator[Probl
 
 def _warn(text: Text | None) -> Iterator[Problem]:
     if text is not None:
-        yield advisory_problem("accept", NEWER_DATA_UNREADABLE, text)
+        yield warning_problem("accept", NEWER_DATA_UNREADABLE, text)
 
 
 def describe_baseless_log(

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from clusters.core.errors import ConflictError, Problem, field_problem
+from clusters.core.errors import ConflictError, Problem, field_problem, warning_problem
 from clusters.core.observed import OrphanKind
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Observation, Operation, SupersededMember
@@ -86,9 +86,7 @@ def find_removal_warning(host: Host) -> Problem | None:
         name=host.name,
         volumes=_join(volumes),
     )
-    return Problem(
-        field="accept", code=HOST_HAS_DATA, text=text, can_accept=True, is_advisory=True
-    )
+    return warning_problem("accept", HOST_HAS_DATA, text)
 
 
 def find_removal_conflict(

@@ -1,6 +1,7 @@
 """Validate a stage of enabling TLS or of a CA rotation, and build its request."""
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from django.utils import timezone
@@ -125,7 +126,8 @@ def _supplied_ca_problems(
             "Use a new intermediate CA."
         )
         yield Problem(field="ca_certificate", code="ca_in_use", text=text)
-    yield from supplied_ca_warnings(request.ca_certificate, request.ca_key)
+    for warning in supplied_ca_warnings(request.ca_certificate, request.ca_key):
+        yield replace(warning, is_advisory=False)  # this cluster has clients
 
 
 def _signs_current_ca(spec: ClusterSpec, chain: str) -> bool:

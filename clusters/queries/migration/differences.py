@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.errors import Problem, advisory_problem, warning_problem
 from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS, auto_compacts
 from clusters.core.etcd.options import other_flag_warnings
 from clusters.core.migration.options import (
@@ -57,7 +57,7 @@ class Comparison:
     def warnings(self) -> list[Problem]:
         found = (one for one in self.differences if one.code in _WARNED)
         return [
-            *(advisory_problem("accept", one.code.value, one.text) for one in found),
+            *(warning_problem("accept", one.code.value, one.text) for one in found),
             *warn_of_other_flags(self.options),
         ]
 

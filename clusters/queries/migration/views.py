@@ -7,7 +7,11 @@ from datetime import datetime
 from django.db.models import Q
 
 from clusters.core.backups.revisions import MARGIN
-from clusters.core.errors import NotFoundError, Problem, advisory_problem
+from clusters.core.errors import (
+    NotFoundError,
+    Problem,
+    warning_problem,
+)
 from clusters.core.health.trend import read_trend, write_rate
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.wire import from_wire
@@ -158,7 +162,7 @@ def uncopied_write_warnings(name: str, *, is_unread: bool = False) -> list[Probl
         text = describe_unreadable_source(view)
     else:
         return []
-    return [advisory_problem("accept", UNCOPIED, text)]
+    return [warning_problem("accept", UNCOPIED, text)]
 
 
 def describe_copy_refusal(view: MigrationView) -> Text:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.errors import Problem, warning_problem
 from clusters.core.health import unknown_cas
 from clusters.core.plan import Plan, StepKind
 from clusters.core.text import join_sentences
@@ -27,4 +27,4 @@ def unknown_ca_warnings(cluster: Cluster, steps: Plan) -> Iterator[Problem]:
     if names := ", ".join(rows.values_list("name", flat=True)):
         what = unknown_cas.describe_incomplete(names)
         text = join_sentences(what, unknown_cas.INCOMPLETE_ADVICE)
-        yield advisory_problem("members", unknown_cas.INCOMPLETE, text)
+        yield warning_problem("members", unknown_cas.INCOMPLETE, text)

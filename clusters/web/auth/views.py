@@ -11,10 +11,11 @@ from django.views.decorators.http import require_http_methods
 
 from clusters.actions.authentication import change_auth
 from clusters.core.errors import ConflictError, PanelError, SpecError
+from clusters.queries.advisory import collect_advisory
 from clusters.queries.texts import translate
 from clusters.web.auth import applications, state
 from clusters.web.auth.forms import FORMS, AuthForm
-from clusters.web.refusals import accepted_codes, refusal_context
+from clusters.web.refusals import accepted_codes, flash_advisory, refusal_context
 from clusters.web.responses import error_status, get_actor, requires
 
 _PASSWORD_FIELDS = ("password", "root_password", "repeated")
@@ -29,10 +30,12 @@ def edit(request: HttpRequest, name: str, form: AuthForm) -> HttpResponse:
         return _render_form(request, name, form)
     try:
         change = form.parse(request.POST, request.GET.get("name", ""))
-        change_auth(actor, name, replace(change, accept=accepted_codes(request)))
+        with collect_advisory() as reported:
+            change_auth(actor, name, replace(change, accept=accepted_codes(request)))
     except (SpecError, ConflictError) as error:
         return _render_form(request, name, form, error)
     messages.success(request, str(form.done))
+    flash_advisory(request, reported)
     if application := request.GET.get("application"):
         return redirect(applications.application_url(name, application))
     return redirect("cluster_auth", name=name)

@@ -30,12 +30,12 @@ from clusters.queries.backups.destinations import (
 from clusters.queries.backups.drill_reports import describe_weekly_download
 from clusters.queries.backups.external import unencrypted_copies_warning
 from clusters.queries.checkup.report import archive_item
-from clusters.queries.texts import translate
 from clusters.web.backups.destination_forms import (
     FOLDER,
     AccessKeyForm,
     DestinationForm,
 )
+from clusters.web.refusals import flash_advisory, refusal_context, warnings_context
 from clusters.web.responses import (
     error_context,
     error_status,
@@ -134,7 +134,7 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
     warnings = removal_warnings(find_destination(name))
     context: dict[str, object] = {
         "destination": queries.destination_row(name),
-        "warnings": [translate(one.text) for one in warnings],
+        **warnings_context(request, warnings),
         "has_kept_key": has_kept_key(name),
     }
     if request.method != "POST":
@@ -148,15 +148,13 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
                 accept=request.POST.getlist("accept"),
             )
     except SpecError as error:
-        context["wrong"] = error_context(error)["what"]
+        context["wrong"] = refusal_context(error)["notes"].get("confirm")
         return render(
             request, "destinations/remove.html", context, status=error_status(error)
         )
     message = _("Removed {name} from the panel.").replace("{name}", name)
     messages.success(request, message)
-    for warning in reported:
-        if warning.code == "only_key":
-            messages.warning(request, translate(warning.text))
+    flash_advisory(request, reported)
     return redirect("places")
 
 

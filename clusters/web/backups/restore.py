@@ -30,6 +30,7 @@ from clusters.queries.backups.stored_data import KeyDropWarning, snapshot_warnin
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
+from clusters.web.refusals import warnings_context
 from clusters.web.responses import (
     error_context,
     error_status,
@@ -289,8 +290,7 @@ def choices_context(
     found = tuple(problems)
     return {
         "blocks": [translate(p.text) for p in found if not p.can_accept],
-        "warnings": [(p.code, translate(p.text)) for p in found if p.can_accept],
-        "accepted": request.POST.getlist("accept"),
+        **warnings_context(request, found),
         "before_drop": _find_offer(found),
         "raises": raises_revision(request),
     }

@@ -153,8 +153,7 @@ def form_context(
         *(p for p in (*found.problems, *found.warnings) if p.field == ADDRESS),
     )
     _add_errors(form, problems, data.getlist("accept"))
-    warnings = {problem.code: False for problem in known}
-    warnings |= {problem.code: False for problem in problems if problem.can_accept}
+    warnings = {p.code: False for p in (*known, *problems) if p.needs_acceptance}
     warnings |= dict.fromkeys(data.getlist("accept"), True)
     notes = successor_notes(row, source) if clone_notes is None else clone_notes
     return {

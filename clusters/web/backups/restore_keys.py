@@ -26,7 +26,7 @@ from clusters.core.backups.key_comparison import (
 )
 from clusters.core.backups.key_counts import describe_selected_keys
 from clusters.core.backups.key_restore import KeySelection
-from clusters.core.backups.key_validation import other_cluster_warning
+from clusters.core.backups.key_validation import OTHER_CLUSTER, other_cluster_warning
 from clusters.core.backups.kubernetes_keys import KubernetesKeys, kubernetes_warnings
 from clusters.core.errors import ConflictError, PanelError, Problem, SpecError
 from clusters.core.text import say
@@ -254,7 +254,7 @@ def _restore_context(
 def _describe_warnings(problems: Sequence[Problem]) -> dict[str, tuple[str, bool]]:
     """Return the text of each warning by code, and whether every restore needs it."""
     return {
-        each.code: (translate(each.text), not each.is_advisory)
+        each.code: (translate(each.text), each.code == OTHER_CLUSTER)
         for each in problems
         if each.can_accept
     }

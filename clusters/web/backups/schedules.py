@@ -10,10 +10,11 @@ from django.utils.translation import gettext as _
 from django.views.decorators.http import require_http_methods
 
 from clusters import actions, queries
-from clusters.core.errors import SpecError
+from clusters.core.errors import Problem, SpecError
 from clusters.core.quantities import HOUR, SECOND, parse_duration, parse_integer
 from clusters.queries.backups.schedules import describe_uploads
 from clusters.queries.texts import translate
+from clusters.web.refusals import flash_advisory
 from clusters.web.responses import (
     error_status,
     get_actor,
@@ -45,6 +46,7 @@ def schedule(request: HttpRequest, name: str) -> HttpResponse:
     message = _("Saved the snapshot schedule of {name}.").replace("{name}", name)
     uploads = describe_uploads(found) if found.continuous else ""
     messages.success(request, f"{message} {uploads}".rstrip())
+    flash_advisory(request, found.problems)
     return redirect("cluster_backups", name=name)
 
 
@@ -75,10 +77,14 @@ def _deletion_digest(found: queries.ScheduleView) -> str:
     # The text of window_shortened changes with the time.
     ids += [
         f"{one.code} {one.field} {getattr(found, one.field)}"
-        for one in found.problems
-        if one.is_advisory
+        for one in _other_warnings(found)
     ]
     return hashlib.sha256(",".join(ids).encode()).hexdigest()[:16] if ids else ""
+
+
+def _other_warnings(found: queries.ScheduleView) -> list[Problem]:
+    """Leave out the warning for which the form lists the snapshots."""
+    return [p for p in found.problems if p.can_accept and p.code != "snapshots_go"]
 
 
 def _render_form(
@@ -99,7 +105,7 @@ def _render_form(
             for n in _RETENTION_FIELDS
         ],
         "seen": _deletion_digest(found),
-        "warnings": [translate(one.text) for one in found.problems if one.is_advisory],
+        "warnings": [translate(one.text) for one in _other_warnings(found)],
         "errors": errors,
         "window": request.POST.get("window_hours", found.window_hours),
         "upload": request.POST.get("upload_seconds", found.upload_seconds),

@@ -29,6 +29,7 @@ from clusters.queries.clusters.detail import cluster_page
 from clusters.queries.health.superseded import find_revocation_warning
 from clusters.queries.message_times import marking_times
 from clusters.queries.texts import translate
+from clusters.queries.tls.certificate_access import find_certificate_warnings
 from clusters.queries.tls.client_certificates import (
     CertificateStatus,
     bundle_name,
@@ -39,7 +40,7 @@ from clusters.queries.tls.client_certificates import (
 )
 from clusters.queries.tls.delivery import pending_members
 from clusters.web.managed_only import managed_only
-from clusters.web.refusals import accepted_codes, refusal_context
+from clusters.web.refusals import refusal_context, warnings_context
 from clusters.web.responses import (
     error_status,
     get_actor,
@@ -92,7 +93,6 @@ def issue(request: HttpRequest, name: str) -> HttpResponse:
             name=request.POST.get("name", ""),
             for_gateway=bool(request.POST.get("for_gateway")),
             days=parse_duration(days, DAY) or 0,
-            accept=accepted_codes(request),
         )
     except SpecError as error:
         return _render_form(request, name, error)
@@ -152,7 +152,9 @@ def _issued(request: HttpRequest, name: str) -> dict[str, Any]:
         return {}
     row = certificate_row(name, serial)
     examples = certificate_examples(cluster_page(name), row)
-    return {"name": name, "issued": row, "examples": examples}
+    warnings = find_certificate_warnings(name, row.name, for_gateway=row.for_gateway)
+    context = warnings_context(request, warnings)
+    return context | {"name": name, "issued": row, "examples": examples}
 
 
 def zip_files(files: Mapping[str, str]) -> bytes:

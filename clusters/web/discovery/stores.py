@@ -1,5 +1,6 @@
 """Pages to list, show, change and delete discovery stores."""
 
+from collections.abc import Iterable
 from typing import Any
 
 from django.contrib import messages
@@ -15,11 +16,12 @@ from django.views.decorators.http import (
 
 from clusters import actions, queries
 from clusters.actions.policy import authorize_action
-from clusters.core.errors import ConflictError, PanelError, SpecError
+from clusters.core.errors import ConflictError, PanelError, Problem, SpecError
 from clusters.core.etcd.topology import SIZES
 from clusters.queries.discovery.stores import visible_store
 from clusters.web.parameters import parse_number
 from clusters.web.provisioning.store_forms import RemoveStoreForm
+from clusters.web.refusals import accepted_codes, refusal_context, warnings_context
 from clusters.web.responses import (
     error_context,
     error_status,
@@ -104,10 +106,15 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     form.is_valid()
     confirm = form.cleaned_data.get("confirm", "")
     try:
-        operation = actions.delete_store(get_actor(request), name, confirm=confirm)
+        operation = actions.delete_store(
+            get_actor(request), name, confirm=confirm, accept=accepted_codes(request)
+        )
     except SpecError as error:
-        form.add_error("confirm", str(error_context(error)["what"]))
-        return _render_confirmation(request, name, form, status=error_status(error))
+        for text in refusal_context(error)["notes"].values():
+            form.add_error("confirm", text)
+        return _render_confirmation(
+            request, name, form, problems=error.problems, status=error_status(error)
+        )
     except ConflictError as error:
         status = error_status(error)
         return _render_confirmation(
@@ -127,6 +134,7 @@ def _render_confirmation(
     form: RemoveStoreForm,
     conflict: dict[str, object] | None = None,
     *,
+    problems: Iterable[Problem] = (),
     status: int = 200,
 ) -> HttpResponse:
     found = queries.store_page(name)
@@ -135,6 +143,7 @@ def _render_confirmation(
         "removal": queries.preview_removal(name) if found.is_managed else None,
         "form": form,
         "conflict": conflict,
+        **warnings_context(request, problems),
     }
     return render(request, "stores/delete.html", context, status=status)
 

@@ -12,6 +12,7 @@ from clusters.core.members.move_arguments import WAIT_FOR_CLIENTS, parse_host_na
 from clusters.queries.members.drain import DrainRequest, preview_drain
 from clusters.queries.texts import translate
 from clusters.web.parameters import clean_text, text_param
+from clusters.web.refusals import warnings_context
 from clusters.web.responses import (
     INVALID,
     error_context,
@@ -71,7 +72,7 @@ def _render(
 ) -> HttpResponse:
     plan = preview_drain(wanted)
     warnings: dict[str, list[str]] = {}
-    for problem in (each for each in plan.problems if each.can_accept):
+    for problem in (each for each in plan.problems if each.needs_acceptance):
         warnings.setdefault(problem.code, []).append(translate(problem.text))
     context = {
         "drain": plan,
@@ -79,8 +80,8 @@ def _render(
         "waits": wanted.wait_for_clients,
         "wait_label": translate(WAIT_FOR_CLIENTS.label),
         "refusals": [translate(p.text) for p in plan.problems if not p.can_accept],
+        **warnings_context(request, plan.problems),
         "warnings": warnings.items(),
-        "accepted": request.POST.getlist("accept"),
         "is_refused": status == INVALID,
         "conflict": conflict,
     }

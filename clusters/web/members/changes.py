@@ -34,6 +34,7 @@ from clusters.queries.texts import translate
 from clusters.web.members.bind_form import BindForm
 from clusters.web.option_forms import OptionsForm, SelectedOptionsForm
 from clusters.web.parameters import clean_text, parse_number, text_param
+from clusters.web.refusals import warnings_context
 from clusters.web.responses import (
     INVALID,
     error_context,
@@ -141,10 +142,7 @@ def _submit(
     try:
         operation = call.submit(
             get_actor(request, key=text_param(request.POST, "key")),
-            accept=[
-                *request.POST.getlist("accept")[:_MAX_CODES],
-                *call.action.stated_warnings,
-            ],
+            accept=request.POST.getlist("accept")[:_MAX_CODES],
             # On the page of a removal, pressing the button confirms the member.
             confirm=text_param(request.POST, "confirm") or call.member,
             generation=parse_number(request.POST.get("generation", "")) or None,
@@ -250,7 +248,6 @@ def _render_change(
         inputs = inputs if set(plan.eligible_hosts) - {plan.old_host} else []
     if call.values.get("finish") or call.values.get("undo"):
         inputs = []  # only a first stage takes a CA
-    stated = [p for p in problems if p.code in action.stated_warnings]
     is_bind = action.kind == OperationKind.BIND
     context = {
         "change": plan,
@@ -268,12 +265,7 @@ def _render_change(
         "running": queries.cluster_row(call.cluster).operation
         if any(problem.code == OPERATION_RUNNING for problem in problems)
         else None,
-        "warnings": [
-            (p.code, translate(p.text))
-            for p in problems
-            if p.can_accept and p not in stated
-        ],
-        "consequences": [translate(problem.text) for problem in stated],
+        **warnings_context(request, problems),
         "is_brief": bool(action.option_names),
         "is_dangerous": action.kind == OperationKind.REMOVE
         or any(problem.code == BREAKS_QUORUM for problem in problems),
@@ -286,7 +278,6 @@ def _render_change(
         "typed": text_param(request.POST, "confirm"),
         "needs_image": any(problem.field == "image" for problem in problems),
         "is_refused": status == INVALID,
-        "accepted": request.POST.getlist("accept"),
         "conflict": conflict,
         "key": uuid4(),
         "wish": call.change_request(),

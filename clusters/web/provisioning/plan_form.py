@@ -32,12 +32,13 @@ _COLUMNS: Mapping[str, str | Promise] = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class FieldWarning:
-    """A warning beside its field; `is_accepted` when its box is ticked."""
+    """A warning beside its field; an advisory one has no box, and `is_accepted`."""
 
     field: str
     code: str
     text: str
     is_accepted: bool
+    is_advisory: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,7 +175,8 @@ def _field_warnings(
             field=form.field_of(problem),
             code=problem.code,
             text=translate(problem.text),
-            is_accepted=problem.code in accepted,
+            is_accepted=problem.is_advisory or problem.code in accepted,
+            is_advisory=problem.is_advisory,
         )
         for problem in by_code.values()
     )

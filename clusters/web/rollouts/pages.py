@@ -162,7 +162,7 @@ def _describe_plan(
 ) -> dict[str, Any]:
     problems = views.merge_problems(plan.problems)
     warnings: dict[str, list[str]] = {}
-    for each in (problem for problem in problems if problem.can_accept):
+    for each in (problem for problem in problems if problem.needs_acceptance):
         warnings.setdefault(each.code, []).append(translate(each.text))
     # Start times and the texts of warnings change with the clock, so they are left out.
     effects = [(each.name, each.differences, each.changes) for each in plan.clusters]
@@ -171,6 +171,7 @@ def _describe_plan(
     return {
         "plan": plan,
         "warnings": warnings,
+        "advisory": [(p.code, translate(p.text)) for p in problems if p.is_advisory],
         "errors": [translate(each.text) for each in problems if not each.can_accept],
         "shown": hashlib.sha256(repr(shown).encode()).hexdigest()[:16],
     }
