@@ -148,6 +148,16 @@ def reset_turn(operation: Operation, turn: Turn) -> None:
     )
 
 
+def find_failed_snapshot(operation: Operation) -> str:
+    """Return the kind of the unfinished snapshot step that stopped the operation."""
+    kinds = [StepKind.COPY_FIRST]
+    if operation.rules.removes:
+        kinds.append(StepKind.SAVE_AFTER_STOP)
+    begun = operation.steps.filter(kind__in=kinds, started_at__isnull=False)
+    unfinished = begun.exclude(state=StepState.SUCCEEDED)
+    return unfinished.values_list("kind", flat=True).first() or ""
+
+
 def find_final_snapshot(operation: Operation) -> str:
     """Return the ID of the snapshot that a delete or disconnect has taken or reused."""
     if not operation.rules.removes:
