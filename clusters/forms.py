@@ -10,6 +10,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.errors import SpecError
+from clusters.core.etcd.default_options import DEFAULT_RETENTION, RETENTION
 from clusters.core.etcd.flag_releases import format_value
 from clusters.core.etcd.option_input import (
     MAX_INPUT_LENGTH,
@@ -225,6 +226,14 @@ def option_fields(prefix: str = "options.") -> dict[str, forms.Field]:
     return fields | {prefix + OTHER: OtherFlagsField()}
 
 
+def show_default_options(fields: Mapping[str, forms.Field], prefix: str) -> None:
+    """Say in the option fields what a new cluster gets if they stay empty."""
+    field = fields[prefix + RETENTION]
+    field.widget.attrs["placeholder"] = DEFAULT_RETENTION
+    default = gettext("Default: %s. 0 turns auto-compaction off.") % DEFAULT_RETENTION
+    field.help_text = f"{field.help_text} {default}"
+
+
 def entered_options(cleaned: Mapping[str, Any], prefix: str) -> dict[str, Value]:
     """Return the options that are filled in among the fields of `option_fields`."""
     given: dict[str, Any] = {name: cleaned.get(prefix + name) for name in OPTIONS}
@@ -277,6 +286,8 @@ def request_field(row: RequestField) -> forms.Field:
     given: dict[str, Any] = {"label": _lazy_translate(row.label), "required": False}
     if row.kind not in {FieldKind.NUMBER, FieldKind.FLAG}:
         given["max_length"] = row.max_length
+    if row.kind == FieldKind.FLAG:
+        given["initial"] = row.default
     return _FIELDS[row.kind](**given, help_text=_help(row))
 
 

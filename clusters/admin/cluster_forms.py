@@ -13,8 +13,8 @@ from django.utils.translation import gettext_lazy as _
 from clusters import queries
 from clusters.admin.form_errors import ActionForm, add_action_errors
 from clusters.core.errors import ConflictError, SpecError
-from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
 from clusters.core.etcd.releases import MINOR_RELEASES, known_version
+from clusters.core.provisioning.defaults import new_cluster_request
 from clusters.core.provisioning.fields import (
     CLUSTER_FIELDS,
     DISCOVERY_FIELDS,
@@ -29,6 +29,7 @@ from clusters.forms import (
     option_fields,
     refuse_repeated_options,
     request_fields,
+    show_default_options,
 )
 from clusters.models import Cluster
 from clusters.queries.codes import translate_code
@@ -102,7 +103,6 @@ class ClusterCreateForm(ActionForm):
         for name in ("name", "size", "bootstrap"):
             self.fields[name].required = True
         self.fields["size"].initial = CLUSTER_FIELDS["size"].default
-        self.fields["auto_defragment"].initial = True
         self.fields["bind_address"].initial = CLUSTER_FIELDS["bind_address"].default
         self.fields["bootstrap"] = _choice_field(CLUSTER_FIELDS["bootstrap"])
         self.fields["accept"] = AcceptField(
@@ -115,8 +115,7 @@ class ClusterCreateForm(ActionForm):
             if str(field.label).startswith("--"):
                 field.label = format_html("<code>{}</code>", field.label)
             self.fields[name] = field
-        for name, value in PRESELECTED_OPTIONS.items():
-            self.fields[f"{OPTION}{name}"].initial = value
+        show_default_options(self.fields, OPTION)
         self._add_hosts()
 
     def _add_discovery(self) -> None:
@@ -151,7 +150,7 @@ class ClusterCreateForm(ActionForm):
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
-        refuse_repeated_options(self, OPTION, PRESELECTED_OPTIONS)
+        refuse_repeated_options(self, OPTION, {})
         error = self.action_error
         if _PREVIEW in self.data and not self.errors:
             try:
@@ -172,7 +171,7 @@ class ClusterCreateForm(ActionForm):
         discovery = {
             name: cleaned.get(f"{DISCOVERY}{name}") for name in DISCOVERY_FIELDS
         }
-        return ClusterRequest(
+        return new_cluster_request(
             **{
                 **with_field_defaults(CLUSTER_FIELDS, cleaned),
                 "accept": tuple(cleaned["accept"]),

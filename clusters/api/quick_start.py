@@ -2,14 +2,12 @@
 
 import json
 
-from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
-
 _CURL = 'curl -sS -H "Authorization: Bearer $TOKEN"'
 
 
 def example_create_body(name: str = "shop") -> dict[str, object]:
     """Return the request for the cluster that the form would create."""
-    return {"name": name, "size": 3, "options": dict(PRESELECTED_OPTIONS)}
+    return {"name": name, "size": 3}
 
 
 def format_quick_start(api_url: str, name: str) -> str:

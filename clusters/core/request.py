@@ -55,6 +55,7 @@ NO_DISCOVERY = DiscoveryRequest()
 class ClusterRequest:
     """A request for a new cluster; empty fields mean a default or no limit.
 
+    Flags and options are final: interfaces first apply `with_create_defaults`.
     `extra_members` are proxies beyond `size`. `member_aliases` maps members to
     additional host names. `serves` makes the cluster a managed discovery store, whose
     volume is `volume`. `snapshot` is the key of the snapshot to restore.

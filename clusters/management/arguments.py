@@ -1,7 +1,7 @@
 """Define command-line arguments and parse them into a cluster request."""
 
 import re
-from argparse import Namespace
+from argparse import BooleanOptionalAction, Namespace
 from argparse import _ActionsContainer as ActionsContainer
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -21,6 +21,7 @@ from clusters.core.etcd.option_input import (
     unwrap,
 )
 from clusters.core.etcd.option_text import split_options
+from clusters.core.provisioning.defaults import new_cluster_request
 from clusters.core.provisioning.fields import (
     CLUSTER_FIELDS,
     DISCOVERY_FIELDS,
@@ -45,7 +46,7 @@ _GROUPS = {
         *("cluster_token", "member_names", "member_aliases", "advertised_hosts"),
         *("client_ports", "peer_ports", "bind_address"),
     ),
-    gettext_noop("with --tls"): ("server_names", "ca_certificate", "ca_key"),
+    gettext_noop("with TLS"): ("server_names", "ca_certificate", "ca_key"),
     gettext_noop("on Docker hosts"): ("image", "memory", "cpus", "labels", "network"),
     gettext_noop("how members find each other"): ("bootstrap", "extra_members"),
 }
@@ -73,6 +74,14 @@ def add_request_arguments(parser: CommandParser) -> None:
 def add_argument(parser: ActionsContainer, row: RequestField) -> None:
     """Add the option for one request field; list fields are repeatable."""
     help_text = translate(row.help)
+    if row.kind == FieldKind.FLAG and row.default:
+        parser.add_argument(
+            row.option,
+            action=BooleanOptionalAction,
+            default=row.default,
+            help=_("%s Default: on.") % help_text,
+        )
+        return
     if row.kind == FieldKind.FLAG:
         parser.add_argument(row.option, action="store_true", help=help_text)
         return
@@ -117,7 +126,7 @@ def _read_pem_file(path: str, row: RequestField) -> str:
 
 
 def parse_cluster_request(args: Namespace) -> ClusterRequest:
-    return ClusterRequest(
+    return new_cluster_request(
         **parse_fields(args, CLUSTER_FIELDS),
         options=parse_option_pairs(args.option),
         discovery=DiscoveryRequest(**parse_fields(args, DISCOVERY_FIELDS)),

@@ -6,7 +6,6 @@ from typing import Any
 from django import forms
 
 from clusters.core.errors import Problem
-from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
 from clusters.core.etcd.option_input import format_option, option_value
 from clusters.core.etcd.option_values import Value
 from clusters.core.etcd.options import OPTIONS, OTHER_FIELD, OTHER_OPTIONS
@@ -34,12 +33,12 @@ COMMON_OPTIONS = (
 
 
 class BaseOptionsForm(forms.Form):
-    """A form with one field per etcd option; an empty field means etcd's default."""
+    """A form with one field per etcd option; an empty field means the default."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self.fields.update(option_fields())
-        self._now: Mapping[str, Value] = PRESELECTED_OPTIONS
+        self._now: Mapping[str, Value] = {}
 
     def clean(self) -> None:
         refuse_repeated_options(self, PREFIX, self._now)

@@ -1,4 +1,4 @@
-"""The default of a form's TLS switch, which follows the hosts and who connects."""
+"""The default of the restore form's TLS switch, which follows who connects."""
 
 from django.http import QueryDict
 

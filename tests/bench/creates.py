@@ -7,6 +7,7 @@ from typing import Any
 
 from tests.bench.pairs import Timed
 from tests.bench.rest import PanelApi
+from tests.support.plain import PLAIN
 from tests.support.ports import free_ports
 
 SIZE = 3
@@ -32,6 +33,7 @@ class TimedCreates:
     def body(self, name: str, size: int = SIZE) -> dict[str, Any]:
         ports = free_ports(2 * size)
         return {
+            **PLAIN,
             "name": name,
             "size": size,
             "version": self.version,

@@ -11,6 +11,7 @@ from tests.bench import pairs
 from tests.bench.outcome import Outcome
 from tests.bench.rest import PanelApi
 from tests.support.etcd.continuous_writer import ContinuousWriter
+from tests.support.plain import PLAIN
 from tests.support.ports import free_ports
 from tests.up.panels import Panel
 
@@ -33,6 +34,7 @@ class LiveClusterBenchmark:
         ports = free_ports(2 * SIZE)
         self.api.create(
             {
+                **PLAIN,
                 "name": name,
                 "size": SIZE,
                 "version": self.version,

@@ -11,15 +11,12 @@ from django.core.management import call_command
 from django.db import connection
 
 from clusters.actions.discovery import tokens
-from clusters.core.etcd.auto_compaction import NO_COMPACTION
 from clusters.engine.discovery import token_requests
 from clusters.engine.operations import dispatch
 from clusters.management import progress
 from clusters.models import DiscoveryToken, Operation
 from clusters.models.db.compiled import compiled_once
 from tests.engine.conftest import host, shared_world, world  # noqa: F401 (fixtures)
-
-NO_COMPACTION_WARNING = f"Warning (no_auto_compaction): {NO_COMPACTION.text}\n"
 
 
 class FakeTerminal(io.StringIO):

@@ -20,14 +20,14 @@ from clusters.management import host_checks, operation_start, progress
 from clusters.management.arguments import parse_cluster_request
 from clusters.management.base import shell_language
 from clusters.models import Cluster, Host, Member, Operation
-from tests.management.conftest import NO_COMPACTION_WARNING, FakeTerminal
+from tests.management.conftest import FakeTerminal
 from tests.support import builders
 
 
 def test_command_prints_the_queued_operation(create):
     done = create()
     operation = Operation.objects.get()
-    assert (done.code, done.err) == (0, NO_COMPACTION_WARNING)
+    assert (done.code, done.err) == (0, "")
     assert f"operation {operation.pk}" in done.out
     assert (operation.actor_name, operation.via) == ("(command)", "command")
 
@@ -117,7 +117,7 @@ def test_every_discovery_argument_reaches_the_request():
 def test_dns_plan_shows_the_domain_and_zone_records(create):
     arguments = "--bootstrap dns_srv --domain etcd.example --dry-run"
     done = create(*arguments.split())
-    assert (done.code, done.err) == (0, NO_COMPACTION_WARNING)
+    assert (done.code, done.err) == (0, "")
     assert "Members find each other by dns_srv at etcd.example." in done.out
     assert "_etcd-server._tcp.etcd.example." in done.out
 
@@ -253,7 +253,7 @@ def test_json_dry_run_has_the_whole_plan(create):
 def test_wait_prints_each_line_and_then_the_members(create, late_worker, monkeypatch):
     monkeypatch.setenv("PATH", sysconfig.get_path("scripts"), prepend=os.pathsep)
     done = create("--wait", "--token", "etcd-cluster")
-    assert (done.code, done.err) == (0, NO_COMPACTION_WARNING)
+    assert (done.code, done.err) == (0, "")
     assert done.out.startswith("[0/0] ")
     assert "[1/15] " in done.out
     assert "[15/15] " in done.out
@@ -294,7 +294,7 @@ def test_failure_prints_the_reason_and_advice(create, worker, world):
     world.add_volume("a-etcd1-data")
     done = create("--wait")
     assert done.code == 1
-    assert done.err.startswith(f"{NO_COMPACTION_WARNING}create of a: rejected.\n")
+    assert done.err.startswith("create of a: rejected.\n")
     assert done.err.splitlines()[-1] == f"Error code: {Operation.objects.get().code}"
     assert "a-etcd1-data" in done.err
     assert len(done.err.splitlines()) >= 2
@@ -417,7 +417,7 @@ def test_json_output_is_always_valid_json(create):
 
 def test_host_is_chosen_automatically_and_reported(manage, host, worker):
     done = manage("create_cluster", "shop", "--wait")
-    assert (done.code, done.err) == (0, NO_COMPACTION_WARNING)
+    assert (done.code, done.err) == (0, "")
     assert done.out.startswith("Host: world. To choose another one, use --host.\n")
     assert "shop: All members are serving." in done.out
 

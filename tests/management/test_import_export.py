@@ -8,7 +8,6 @@ import yaml
 
 from clusters.models import Cluster, Operation
 from tests.api.test_import_export import PUBLIC, compose
-from tests.management.conftest import NO_COMPACTION_WARNING
 from tests.support.accounts import secrets
 
 
@@ -71,7 +70,7 @@ def test_invalid_format_cluster_or_folder_is_bad_input(manage, create, tmp_path)
 
 def test_import_creates_a_cluster(run_import):
     done = run_import()
-    assert (done.code, done.err) == (0, NO_COMPACTION_WARNING)
+    assert (done.code, done.err) == (0, "")
     assert f"operation {Operation.objects.get().pk}" in done.out
     names = Cluster.objects.get().members.values_list("name", flat=True)
     assert list(names) == ["m1", "m2", "m3"]
@@ -79,7 +78,7 @@ def test_import_creates_a_cluster(run_import):
 
 def test_wait_reports_serving_members(run_import, worker):
     done = run_import("--wait")
-    assert (done.code, done.err) == (0, NO_COMPACTION_WARNING)
+    assert (done.code, done.err) == (0, "")
     assert "shop: All members are serving." in done.out
 
 
@@ -123,7 +122,7 @@ def test_adjacent_env_file_is_read_as_compose_does(run_import, tmp_path, caplog)
 
 def test_dry_run_prints_the_parsed_settings_and_the_plan(run_import):
     done = run_import("--dry-run")
-    assert (done.code, done.err) == (0, NO_COMPACTION_WARNING)
+    assert (done.code, done.err) == (0, "")
     assert "Understood:" in done.out
     assert "shop: 3 members of etcd 3.5.36, of which 1 can fail." in done.out
     found = run_import("--dry-run", "--json").json()

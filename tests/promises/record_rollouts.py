@@ -4,6 +4,7 @@ from typing import Any
 
 from tests.promises.home import FIRST_PORT, change, rollouts, windows
 from tests.scenarios.panels import PanelClient
+from tests.support.plain import PLAIN
 from tests.up.panels import until
 
 ACCEPT = "accept=release_corrupting,size_one,breaks_quorum"
@@ -13,6 +14,7 @@ OPTIONS = {"snapshot_count": 5000}
 def finish_rollout(driven: PanelClient) -> None:
     """Create the cluster `ledger`, with continuous backup."""
     ledger = {
+        **PLAIN,
         "name": "ledger",
         "size": 1,
         "hosts": ["local"],

@@ -24,6 +24,7 @@ from tests.scenarios.panels import (
     unique,
 )
 from tests.support import dependencies
+from tests.support.plain import PLAIN
 from tests.support.ports import free_port, free_ports
 from tests.up.panels import Panel
 
@@ -77,7 +78,7 @@ class DiscoveryPanel:
         size = wanted.pop("size", 3)
         if "discovery" not in wanted and mode in {"discovery_v2", "discovery_v3"}:
             self.store(host, mode[-2:])  # so it takes its ports first
-        body = {"name": name, "size": size, "bootstrap": mode, "hosts": [host]}
+        body = {**PLAIN, "name": name, "size": size, "bootstrap": mode, "hosts": [host]}
         count = size + wanted.get("extra_members", 0)
         ports = sorted(free_ports(20))
         body |= {"client_ports": ports[:count], "peer_ports": ports[count : 2 * count]}

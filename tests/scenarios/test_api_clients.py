@@ -17,6 +17,7 @@ from tests.scenarios.panels import (
     ports,
 )
 from tests.support import dependencies
+from tests.support.plain import PLAIN
 from tests.support.ports import free_port
 from tests.up.panels import Panel
 
@@ -41,7 +42,7 @@ while not calls["show_operation"].sync(accepted.operation, client=client).finish
     time.sleep(0.3)
 cluster = calls["show_cluster"].sync(accepted.cluster, client=client)
 found = {"calls": sorted(calls), "endpoints": cluster.endpoints}
-print(json.dumps(found | {"warnings": [each.code for each in accepted.warnings]}))
+print(json.dumps(found | {"warnings": [each.code for each in accepted.warnings or ()]}))
 """
 
 
@@ -115,7 +116,7 @@ def test_a_generated_client_has_every_route_and_creates_a_cluster(
     assert generated.returncode == 0, report
     assert "will not be generated" not in report
 
-    body = json.dumps({"name": "generated", "size": 1, **ports(1)})
+    body = json.dumps({**PLAIN, "name": "generated", "size": 1, **ports(1)})
     url = f"http://127.0.0.1:{rest.panel.port}"
     done = run(programs / "python", "-c", PROGRAM, url, rest.token, body, cwd=tmp_path)
 
@@ -123,5 +124,5 @@ def test_a_generated_client_has_every_route_and_creates_a_cluster(
     found = json.loads(done.stdout)
     calls = [call for path in schema["paths"].values() for call in path.values()]
     assert found["calls"] == sorted(call["operationId"] for call in calls)
-    assert found["warnings"] == ["no_auto_compaction"]
+    assert found["warnings"] == []
     assert len(etcdctl("3.6", *found["endpoints"])) == 1

@@ -27,6 +27,7 @@ from tests.sequences.notation import Step
 from tests.sequences.rest import OPERATION_SECONDS, Outcome, Rest
 from tests.sequences.snapshots import Snapshot, Snapshots
 from tests.sequences.source import Migration, Source
+from tests.support.plain import PLAIN
 from tests.support.tls.tls_clients import ClientFiles, issue
 from tests.up.panels import until
 
@@ -80,6 +81,7 @@ class World:
         self.megabytes = megabytes
         self.quota = self.first_quota = HEADROOM + megabytes * MB * 5 // 4
         body = {
+            **PLAIN,
             **self.host.placement(),
             "name": self.name,
             "size": 3,

@@ -42,10 +42,7 @@ from clusters.models.tls.unused_authorities import restore_revocations
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import name_problems
-from clusters.queries.provisioning.previews import (
-    report_compaction_default,
-    request_warnings,
-)
+from clusters.queries.provisioning.previews import request_warnings
 from clusters.queries.provisioning.supplied_ca import validate_supplied_ca
 
 _MAX_ATTEMPTS = 3
@@ -65,10 +62,7 @@ def create_cluster(
     differs, nothing is saved and ConflictError carries the difference.
     """
     create = partial(_create, actor, request, previewed)
-    operation = run_idempotent(actor, OperationKind.CREATE, request.as_json(), create)
-    if not is_retry:  # the first request has reported it
-        report_compaction_default(request)
-    return operation
+    return run_idempotent(actor, OperationKind.CREATE, request.as_json(), create)
 
 
 def _create(actor: Actor, request: ClusterRequest, previewed: str) -> Operation:

@@ -1,6 +1,6 @@
-"""Rules about ports that other machines can reach without TLS or authentication."""
+"""Rules about ports that can be reached without TLS or authentication."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from ipaddress import ip_address
 from urllib.parse import urlsplit
@@ -13,7 +13,13 @@ from clusters.core.checkup.results import (
     Results,
     Unchecked,
 )
-from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, panel_remedy
+from clusters.core.cluster_finding import (
+    Finding,
+    Remedy,
+    RemedyKind,
+    Severity,
+    panel_remedy,
+)
 from clusters.core.etcd.etcdctl_line import EtcdctlLine
 from clusters.core.etcd.flag_releases import as_flag
 from clusters.core.text import join_sentences, quote, say
@@ -40,6 +46,11 @@ _PEER_TLS = {
     "peer_trusted_ca_file": "ca.crt",
 }
 _CLIENT_CERTIFICATES = {"client_cert_auth": "true", "trusted_ca_file": "ca.crt"}
+_ENABLE_AUTH = tuple(
+    map(
+        EtcdctlLine.build, ("user add root", "user grant-role root root", "auth enable")
+    )
+)
 
 
 def check_tls(facts: ClusterFacts) -> Results:
@@ -92,6 +103,8 @@ def check_authentication(facts: ClusterFacts) -> Results:
     if not exposed:
         if unguarded and not _knows_listeners(facts):
             yield _LISTENERS_UNKNOWN
+        elif plain := sorted(set(filter(_is_plain, urls))):
+            yield from _check_loopback(facts, plain)
         return
     if evidence.requires_certificate is None:
         exposed = list(filter(_is_plain, exposed))
@@ -108,8 +121,7 @@ def check_authentication(facts: ClusterFacts) -> Results:
         "Require client certificates with --client-cert-auth, or give every client a "
         "user and then enable authentication."
     )
-    commands = ("user add root", "user grant-role root root", "auth enable")
-    manual = Remedy(text=external, commands=tuple(map(EtcdctlLine.build, commands)))
+    manual = Remedy(text=external, commands=_ENABLE_AUTH)
     goal = say("Client certificates need TLS, and a CA that signs them.")
     flags = _format_flags(_CLIENT_CERTIFICATES)
     how = say("Restart the members one at a time with {flags}.", flags=flags)
@@ -123,6 +135,30 @@ def check_authentication(facts: ClusterFacts) -> Results:
         evidence=(line,),
         remedies=remedies if facts.is_managed else (*remedies, other),
         subject=tuple(exposed),
+    )
+
+
+def _check_loopback(facts: ClusterFacts, urls: Sequence[str]) -> Results:
+    """Report plain loopback URLs, which the machine's users and browsers reach."""
+    if facts.evidence.has_authentication is None:
+        yield Unchecked(BEHIND_PROXY if facts.is_behind_proxy else NO_ANSWER)
+        return
+    text = say("Give every client a user, and then enable authentication.")
+    manual = Remedy(text=text, commands=_ENABLE_AUTH)
+    remedies = facts.remedies(manual, text, RemedyKind.ENABLE_AUTH)
+    line = say(
+        "Authentication is off, and {urls} has no TLS: every key can be read and "
+        "written there.",
+        urls=quote(", ".join(urls)),
+    )
+    yield Finding(
+        code=ItemCode.NO_AUTHENTICATION,
+        text=say("Any program or web page on the members' machine can reach the keys"),
+        evidence=(line,),
+        remedies=(_enable_tls(facts), *remedies) if facts.is_managed else remedies,
+        # `diagnose` must not fail for every etcd on a developer's machine.
+        severity=Severity.WARNING if facts.is_managed else Severity.INFO,
+        subject=("loopback",),
     )
 
 

@@ -75,7 +75,7 @@ RULES = {
     ),
     ItemCode.NO_TLS: Rule(say("TLS beyond loopback"), exposure.check_tls),
     ItemCode.NO_AUTHENTICATION: Rule(
-        say("Authentication beyond loopback"), exposure.check_authentication
+        say("Authentication"), exposure.check_authentication
     ),
     ItemCode.BACKUP_PROBLEM: Rule(say("Backup jobs"), backups.check_problems),
     ItemCode.NO_OFFSITE_BACKUP: Rule(say("Off-site backup"), backups.check_backups),

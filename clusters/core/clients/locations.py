@@ -111,6 +111,8 @@ def describe_access(spec: ClusterSpec, machines: Mapping[str, HostCandidate]) ->
     if widest_location(spec) == ClientLocation.REMOTE:
         return say("{first} {then}", first=remote.reason, then=remote.cure)
     machine = describe_machine(spec, machines)
+    if any(spec.tls_of(member).mode != TlsMode.ON for member in spec.members):
+        return _describe_plain(spec, machine)
     if spec.capabilities.networks:
         return say(
             "Only programs on {machine} and containers on the network {network} can "
@@ -119,6 +121,17 @@ def describe_access(spec: ClusterSpec, machines: Mapping[str, HostCandidate]) ->
             network=spec.network_name,
         )
     return say("Only programs on {machine} can connect.", machine=machine)
+
+
+def _describe_plain(spec: ClusterSpec, machine: Text | str) -> Text:
+    if spec.capabilities.networks:
+        return say(
+            "Any program or web page on {machine}, and any container on the network "
+            "{network}, can connect.",
+            machine=machine,
+            network=spec.network_name,
+        )
+    return say("Any program or web page on {machine} can connect.", machine=machine)
 
 
 def _describe_open(spec: ClusterSpec, addresses: str) -> Text:

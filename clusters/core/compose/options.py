@@ -24,10 +24,10 @@ from clusters.core.etcd.option_values import Value, parse_flag_value
 from clusters.core.etcd.options import (
     ALL_OPTIONS,
     OTHER_FLAG,
-    OTHER_OPTIONS,
     Option,
     conflict_problems,
     describe_unsupported,
+    needs_acceptance,
     option_error,
 )
 from clusters.core.etcd.releases import NEWEST, Version
@@ -147,7 +147,7 @@ def read_options(
         _note_repeated_gates(peer.service, notes)
         for option, value, written in _options_of(peer.service):
             name = option.name
-            if name in unusable or _lacks_acceptance(name, notes):
+            if name in unusable or _lacks_acceptance(name, value, notes):
                 continue
             if own.setdefault(name, value) != value:
                 note_repeated(
@@ -180,8 +180,8 @@ def _note_repeated_gates(service: Service, notes: ImportNotes) -> None:
             note_repeated(notes, location, name, used[name])
 
 
-def _lacks_acceptance(name: str, notes: ImportNotes) -> bool:
-    return name in OTHER_OPTIONS and not notes.keeps_other_flags
+def _lacks_acceptance(name: str, value: object, notes: ImportNotes) -> bool:
+    return needs_acceptance(name, value) and not notes.keeps_other_flags
 
 
 def _note_option(
@@ -211,7 +211,7 @@ def _note_option(
             notes.note_imported(service.name, key, text)
         elif why:
             notes.warn(service.name, key, say("Ignored: {reason}", reason=why))
-        elif _lacks_acceptance(each, notes):
+        elif _lacks_acceptance(each, value, notes):
             notes.offers_other_flags = True
             text = say(
                 "Ignored: {flag} is imported only if you accept {code}.",

@@ -18,11 +18,6 @@ _SECONDS = {"h": 3600, "m": 60, "s": 1}
 # Far less than the 292 years at which etcd's hours overflow and history is lost.
 _MAX_HOURS = 10 * 365 * 24
 _REVISION_MODE_INTERVAL = 300
-# For the create forms only: REST and the command line keep etcd's defaults.
-PRESELECTED_OPTIONS = {
-    "auto_compaction_mode": "periodic",
-    "auto_compaction_retention": "1h",
-}
 NO_COMPACTION = advisory_problem(
     "options",
     "no_auto_compaction",

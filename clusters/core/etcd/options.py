@@ -17,6 +17,7 @@ from clusters.core.etcd.auto_compaction import (
     retention_problems,
 )
 from clusters.core.etcd.cipher_suites import cipher_suites_error
+from clusters.core.etcd.default_options import NARROW_CORS
 from clusters.core.etcd.fixed_flags import refusal_reason
 from clusters.core.etcd.flag_releases import as_flag, release_error
 from clusters.core.etcd.releases import Version
@@ -287,11 +288,20 @@ def conflict_problems(values: Mapping[str, object]) -> Iterator[Problem]:
         yield Problem(field=field, code="option_conflict", text=text)
 
 
+def needs_acceptance(name: str, value: object) -> bool:
+    """Return whether it is one of the other flags, with a value not the panel's own."""
+    return name in OTHER_OPTIONS and (name, value) not in NARROW_CORS.items()
+
+
 def other_flag_warnings(
     values: Mapping[str, object], before: Mapping[str, object]
 ) -> Iterator[Problem]:
     """Ask for the acceptance of the other flags that are new or have a new value."""
-    names = [n for n in values if n in OTHER_OPTIONS and values[n] != before.get(n)]
+    names = [
+        name
+        for name, value in values.items()
+        if needs_acceptance(name, value) and value != before.get(name)
+    ]
     if names:
         text = say(
             "The panel checks the values of {flags}, but not their effect on the "

@@ -85,8 +85,13 @@ def _table(*rows: RequestField) -> dict[str, RequestField]:
 def with_field_defaults(
     rows: Mapping[str, RequestField], values: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """Return the values with defaults filled in for empty fields."""
-    return {name: values.get(name) or row.default for name, row in rows.items()}
+    """Return a form's values with defaults for empty fields; a flag is as ticked."""
+    return {
+        name: bool(values.get(name))
+        if row.kind == FieldKind.FLAG
+        else values.get(name) or row.default
+        for name, row in rows.items()
+    }
 
 
 _PORTS_HELP = say(
@@ -286,6 +291,7 @@ CLUSTER_FIELDS = _table(
             "panel creates and renews the certificates."
         ),
         kind=FieldKind.FLAG,
+        fallback=True,
     ),
     RequestField(
         name="server_names",
@@ -312,6 +318,7 @@ CLUSTER_FIELDS = _table(
         label=say("Defragment when needed"),
         help=say("One member at a time, once 45 percent of 100 MB or more is unused."),
         kind=FieldKind.FLAG,
+        fallback=True,
     ),
     RequestField(
         name="keep_on_failure",

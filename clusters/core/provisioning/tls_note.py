@@ -1,11 +1,11 @@
 """The statement in a plan about how the new cluster's traffic is protected."""
 
 from clusters.core.spec import ClusterSpec
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import Text, say
 
 
 def describe_tls(spec: ClusterSpec, *, has_supplied_ca: bool) -> Text:
-    """Say how the cluster's traffic is protected; nothing for a discovery store."""
+    """Say how the cluster's traffic is protected."""
     if has_supplied_ca:
         return say(
             "Mutual TLS. Your CA signs the server and client certificates, and every "
@@ -18,7 +18,10 @@ def describe_tls(spec: ClusterSpec, *, has_supplied_ca: bool) -> Text:
             "members' certificates. Each client needs a certificate."
         )
     if spec.is_store:
-        return NOTHING
+        return say(
+            "A discovery store has no TLS. It holds only the names and addresses of "
+            "the members that register."
+        )
     return say(
         "No TLS: traffic is not encrypted, and clients need no certificate. You can "
         "turn on TLS now or later."

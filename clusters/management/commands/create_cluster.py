@@ -27,7 +27,8 @@ class Command(ProvisioningCommand):
     examples = (
         "shop --wait",
         "shop --host docker --size 5 --version 3.6.17 --wait",
-        "shop --host m1 --host m2 --host m3 --tls --wait",
+        "shop --host m1 --host m2 --host m3 --wait",
+        "sandbox --no-tls --wait",
         "shop --dry-run",
     )
     access = AccessLevel.CHANGE

@@ -3,6 +3,9 @@
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from django.db.models import QuerySet
+
+from clusters.core.maintenance import DEFAULT_MIN_BYTES, DEFAULT_PERCENT
 from clusters.core.text import Text, say
 from clusters.models.change_log import ChangeRecorder
 from clusters.models.cluster import Cluster
@@ -47,12 +50,23 @@ def compare_settings(source: Cluster, target: Cluster) -> Iterator[DifferentSett
         own = model.objects.filter(cluster=target)
         if wanted == (found := own.values(*fields).first()):
             continue
-        # A new cluster has a schedule, which no user has saved.
-        is_schedule = model is SnapshotSchedule
-        is_unset = own.filter(version=0).exists() if is_schedule else not own.exists()
+        is_unset = _is_unset(own)
         if wanted or not is_unset:
             is_carried = bool(wanted and is_unset)
             yield DifferentSetting(model, label, wanted or {}, found or {}, is_carried)
+
+
+def _is_unset(own: QuerySet[Any]) -> bool:
+    """Return whether the target has the setting as a new cluster does."""
+    if own.model is SnapshotSchedule:
+        return own.filter(version=0).exists()
+    if own.model is AutoDefragmentation:
+        own = own.exclude(
+            percent=DEFAULT_PERCENT,
+            min_bytes=DEFAULT_MIN_BYTES,
+            accepts_unknown_disk=False,
+        )
+    return not own.exists()
 
 
 def carry_settings(source: Cluster, target: Cluster) -> None:

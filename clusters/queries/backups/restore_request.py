@@ -11,6 +11,7 @@ from clusters.core.etcd.releases import known_version
 from clusters.core.etcd.topology import FIRST_PORT, LAST_PORT
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.hosts.default_host import choose_default_host
+from clusters.core.provisioning.defaults import DEFAULT_FLAGS, with_source_defaults
 from clusters.core.reconfiguration.options import QUOTA, Options
 from clusters.core.request import ClusterRequest, capabilities_of
 from clusters.core.spec import ClusterSpec
@@ -58,7 +59,7 @@ def request_from_snapshot(
         inherited["version"] = str(version)
     tls = default_tls(row, name)
     stamp = row.key.rpartition("/")[2]
-    return ClusterRequest(
+    request = ClusterRequest(
         **{
             **inherited,
             "name": name,
@@ -71,8 +72,20 @@ def request_from_snapshot(
             "tls": tls.cas != RestoredCas.NONE,
             "keeps_cas": tls.cas == RestoredCas.SAME,
             "server_names": tls.server_names,
+            "auto_defragment": _defragments(row),
         }
     )
+    # The panel does not know the options of a cluster that it did not run.
+    is_foreign = manifest.uploaded or manifest.external
+    return with_source_defaults(request) if is_foreign else request
+
+
+def _defragments(row: Snapshot) -> bool:
+    """Follow the snapshot's cluster while the panel runs it; manifests do not say."""
+    for source in Cluster.objects.filter(name=row.cluster_name):
+        if source.is_managed and str(source.pk) == row.cluster_uuid:
+            return hasattr(source, "auto_defragmentation")
+    return DEFAULT_FLAGS["auto_defragment"]
 
 
 def _runs_containers(hosts: Sequence[str]) -> bool:

@@ -4,7 +4,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from clusters.core.errors import Problem, advisory_problem, warning_problem
-from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS, auto_compacts
+from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.etcd.default_options import COMPACTION, CORS, NARROW_CORS
 from clusters.core.etcd.options import other_flag_warnings
 from clusters.core.migration.options import (
     Difference,
@@ -25,7 +26,7 @@ from clusters.models.external_clusters.migrated_settings import (
     DifferentSetting,
     compare_settings,
 )
-from clusters.models.operation import Operation, OperationKind, Via
+from clusters.models.operation import Operation, OperationKind
 from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.texts import translate
 
@@ -120,21 +121,23 @@ def compare_clusters(
 
 
 def _find_carried(known: SourceSettings, target: Cluster, spec: ClusterSpec) -> Options:
-    """The source's auto-compaction replaces the one that a create form preselected."""
+    """The source's auto-compaction and `cors` replace the defaults of a new cluster."""
     own = spec.options
-    if auto_compacts(known.options) and _has_preselected_options(target):
-        own = {n: value for n, value in own.items() if n not in PRESELECTED_OPTIONS}
+    for group, is_set in (
+        (COMPACTION, auto_compacts(known.options)),
+        (NARROW_CORS, CORS in known.options),
+    ):
+        if is_set and _has_had_from_start(target, group):
+            own = {n: value for n, value in own.items() if n not in group}
     found = find_carried_options(known, replace(spec, options=own))
     return {n: value for n, value in found.items() if spec.options.get(n) != value}
 
 
-def _has_preselected_options(target: Cluster) -> bool:
-    creates = Operation.objects.filter(
-        cluster=target, kind=OperationKind.CREATE, via__in=(Via.FORM, Via.ADMIN)
-    )
+def _has_had_from_start(target: Cluster, defaults: Options) -> bool:
+    creates = Operation.objects.filter(cluster=target, kind=OperationKind.CREATE)
     request = creates.values_list("request", flat=True).first() or {}
     return all(
-        PRESELECTED_OPTIONS.items() <= options.items()
+        defaults.items() <= options.items()
         for options in (request.get("options", {}), target.options)
     )
 

@@ -4,7 +4,8 @@ from dataclasses import replace
 
 from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.errors import SpecError
-from clusters.core.etcd.options import OTHER_FLAG, OTHER_OPTIONS
+from clusters.core.etcd.default_options import with_inherited_defaults
+from clusters.core.etcd.options import other_flag_warnings
 from clusters.core.etcd.releases import (
     MINOR_RELEASES,
     NEWEST,
@@ -15,6 +16,7 @@ from clusters.core.etcd.releases import (
 from clusters.core.etcd.topology import SIZES
 from clusters.core.migration.options import propose_options
 from clusters.core.migration.rules import older_version_problem
+from clusters.core.provisioning.defaults import new_cluster_request
 from clusters.core.provisioning.placement import invalid_address_problems
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.request import ClusterRequest
@@ -50,19 +52,23 @@ def propose_target(
 
 
 def target_request(source: Cluster, name: str, version: str = "") -> ClusterRequest:
-    """Return a request with the source's size, TLS and options, as far as known."""
+    """Return a request with the source's size, TLS and options, as far as known.
+
+    Where the source shows no setting, the target gets the default of a new cluster.
+    """
     known = load_source_settings(source).options
     options = propose_options(known, {}, find_release(version))
     if quota := raised_quota(options, observed_facts(source).get("db_size") or 0):
         options[QUOTA] = quota
-    return ClusterRequest(
+    has_tls = _has_tls(source)
+    return new_cluster_request(
         name=name,
         size=next((size for size in SIZES if size >= source.size), max(SIZES)),
         version=version,
-        options=options,
-        tls=_has_tls(source),
+        options=with_inherited_defaults(options, has_tls=has_tls),
+        tls=has_tls,
         # The source already runs with them.
-        accept=() if OTHER_OPTIONS.keys().isdisjoint(options) else (OTHER_FLAG,),
+        accept=tuple(each.code for each in other_flag_warnings(options, {})),
     )
 
 

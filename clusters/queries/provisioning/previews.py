@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from clusters.core.clients.locations import describe_access
 from clusters.core.discovery.dns import build_zone, zone_lines
 from clusters.core.errors import Problem, SpecError
-from clusters.core.etcd.auto_compaction import NO_COMPACTION, auto_compacts
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.etcd.images import full_reference, image_version
 from clusters.core.etcd.option_input import format_option
@@ -151,18 +150,7 @@ def preview_cluster(request: ClusterRequest) -> PlanPreview:
     placed = with_default_host(request, candidates)
     report_advisory(request_problems(placed, candidates, resources))
     report_advisory(supplied_ca_warnings(request.ca_certificate, request.ca_key))
-    report_compaction_default(request)
     return _build_preview(request, spec, candidates)
-
-
-def report_compaction_default(request: ClusterRequest) -> None:
-    """Tell programs that etcd never compacts by default. The forms preselect it.
-
-    The options of a store or a restored cluster are not the caller's choice.
-    """
-    inherits = request.snapshot or request.clone
-    if not (request.is_store or inherits or auto_compacts(request.options)):
-        report_advisory([NO_COMPACTION])
 
 
 def evaluate_cluster(

@@ -19,7 +19,7 @@ from clusters.queries.members.change_requests import ChangeRequest
 
 @dataclass(frozen=True, slots=True)
 class Create:
-    """The create request, as a file gives it."""
+    """The create request, as a file gives it, with the defaults of its release."""
 
     request: Mapping[str, Any]
     kind: str = OperationKind.CREATE

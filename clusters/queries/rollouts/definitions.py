@@ -5,6 +5,7 @@ from typing import Any, NamedTuple
 
 from django.db.models import Prefetch, Q
 
+from clusters.core.etcd.default_options import declining_defaults
 from clusters.core.quantities import format_size
 from clusters.core.rollouts.differences import describe_spec, without_generated
 from clusters.core.rollouts.fields import PROTECTED, SCHEDULE_FIELDS, THRESHOLDS, WINDOW
@@ -44,10 +45,14 @@ def find_unfinished(names: Collection[str]) -> set[str]:
 
 
 def export_definition(name: str) -> str:
-    """Return a file that has the cluster's settings, without empty ones."""
+    """Return a file that has the cluster's settings, without empty ones.
+
+    It declines each default of a new cluster that this one lacks.
+    """
     import yaml
 
     cluster, spec, definition = load_definitions([name])[name]
+    definition["options"] = declining_defaults(spec.options, has_tls=definition["tls"])
     fields: dict[str, Any] = {
         n: value
         for n, value in without_generated(spec, definition).items()

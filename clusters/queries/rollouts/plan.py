@@ -15,7 +15,6 @@ from clusters.core.errors import (
     advisory_problem,
     field_problem,
 )
-from clusters.core.etcd.auto_compaction import NO_COMPACTION, auto_compacts
 from clusters.core.etcd.fixed_flags import without_fixed
 from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import Version
@@ -23,6 +22,7 @@ from clusters.core.hosts.container_settings import SETTINGS, with_settings
 from clusters.core.hosts.spread import spread_members
 from clusters.core.members.client_impact import ClientImpact, removed_name_notes
 from clusters.core.members.eligibility import new_host_problems
+from clusters.core.provisioning.defaults import with_create_defaults
 from clusters.core.provisioning.validation import version_problems
 from clusters.core.provisioning.versions import resolve_version
 from clusters.core.reconfiguration import upgrades
@@ -126,7 +126,11 @@ def plan_definitions(
 def _plan_create(
     plan: ClusterPlan, wanted: Definition, ports: dict[tuple[str, int], str]
 ) -> None:
-    """`ports` has the new cluster that asks for each host and port."""
+    """`ports` has the new cluster that asks for each host and port.
+
+    The defaults are stored with the change, so they hold for no other cluster.
+    """
+    is_asked, wanted = wanted.get("auto_defragment"), with_create_defaults(wanted)
     fields = {n: value for n, value in wanted.items() if n not in _NEW_SETTINGS}
     plan.changes.append(create := Create(fields))
     _plan_new_settings(plan, wanted)
@@ -135,10 +139,8 @@ def _plan_create(
     with collect_advisory():  # the plan reports them, with the cluster's name
         found = preview_cluster(create.to_request([each.code for each in warnings]))
     plan.differences = _describe_new(found.spec, wanted)
-    if wanted.get("auto_defragment"):
+    if is_asked:
         plan.problems += disk_warnings(found.spec, is_advisory=True)
-    if not auto_compacts(found.spec.options):
-        plan.problems.append(NO_COMPACTION)
     chosen = {*fields.get("client_ports", ()), *fields.get("peer_ports", ())}
     for member in found.spec.members:
         for port in chosen & {member.client_port, member.peer_port}:
@@ -166,7 +168,6 @@ def _plan_new_settings(plan: ClusterPlan, wanted: Definition) -> None:
         plan.changes.append(AutoDefragment(enabled=True, **wanted[THRESHOLDS]))
     if wanted.get(WINDOW):
         plan.changes.append(Window(wanted[WINDOW]))
-    plan.problems += _threshold_problems(wanted, is_on=False)
 
 
 def _describe_new(spec: ClusterSpec, wanted: Definition) -> Differences:

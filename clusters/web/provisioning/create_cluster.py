@@ -28,6 +28,7 @@ from clusters.core.hosts.publishing import (
 )
 from clusters.core.hosts.validation import PUBLISHED_BEYOND_LOOPBACK
 from clusters.core.keys import extract_certificates
+from clusters.core.provisioning.defaults import DEFAULT_FLAGS
 from clusters.core.provisioning.fields import CA_FIELDS
 from clusters.core.request import ClusterRequest, StoreRequest
 from clusters.core.text import say
@@ -42,6 +43,7 @@ from clusters.web.migration_links import (
 )
 from clusters.web.parameters import text_param
 from clusters.web.provisioning.discovery_section import non_empty_values
+from clusters.web.provisioning.forms import UNTICKED
 from clusters.web.provisioning.plan_form import plan_differences, request_digest
 from clusters.web.provisioning.proposals import (
     Proposal,
@@ -178,7 +180,8 @@ def _open_store_form(request: HttpRequest) -> HttpResponseRedirect:
 def _form_values(request: HttpRequest, proposal: Proposal) -> str:
     """Return the query string that restores the form."""
     data = request.POST.copy()
-    data["tls"] = proposal.form.data.get("tls", "")
+    for name in DEFAULT_FLAGS:
+        data[name] = data.get(name) or UNTICKED
     data["ca_certificate"] = extract_certificates(data.get("ca_certificate", ""))
     data.pop("ca_key", None)  # never in a URL
     values = non_empty_values(data, [*proposal.form.fields, *SHOWN_DEFAULTS, SOURCE])
@@ -223,7 +226,7 @@ def _store_without_tls_problem(address: str) -> Problem:
 
 def _handle_create(request: HttpRequest) -> HttpResponse:
     candidates = host_candidates()
-    form, _who = bind_form(request.POST, candidates, keeps_on=True)
+    form, _who = bind_form(request.POST, candidates)
     if not form.is_valid():
         return _render_form(request, evaluate_form(request.POST), status=INVALID)
     cluster_request = form.to_request()

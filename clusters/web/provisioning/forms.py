@@ -8,7 +8,7 @@ from django import forms
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.errors import Problem
-from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
+from clusters.core.provisioning.defaults import DEFAULT_FLAGS, new_cluster_request
 from clusters.core.provisioning.fields import (
     CA_FIELDS,
     CLUSTER_FIELDS,
@@ -16,7 +16,7 @@ from clusters.core.provisioning.fields import (
 )
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import BootstrapMode
-from clusters.forms import entered_options, request_fields
+from clusters.forms import entered_options, request_fields, show_default_options
 from clusters.queries.texts import translate
 from clusters.web.fields import MultipleValueField
 from clusters.web.option_forms import BaseOptionsForm
@@ -33,10 +33,10 @@ _TLS_SETTINGS = ("server_names", *CA_FIELDS)
 _BASIC_FIELDS = frozenset(
     {"name", "size", "hosts", ANSWER, ADDRESS, "accept", "tls", *_TLS_SETTINGS}
 )
-PRESELECTED = {f"options.{name}": value for name, value in PRESELECTED_OPTIONS.items()}
-PRESELECTED["auto_defragment"] = "on"
-_INITIAL_VALUES = {
-    **PRESELECTED,
+# A link to the form gives a flag as UNTICKED, since one that it omits gets its default.
+TICKED, UNTICKED = "on", "false"
+INITIAL_VALUES = {
+    **dict.fromkeys(DEFAULT_FLAGS, TICKED),
     "bootstrap": BootstrapMode.STATIC.value,
 }
 
@@ -48,7 +48,8 @@ class ClusterForm(BaseOptionsForm):
         super().__init__(*args, **kwargs)
         self.fields.update(request_fields(CLUSTER_FIELDS))
         self.fields.update(who_connects_fields())
-        self.fields["auto_defragment"].widget.attrs["value"] = "on"
+        self.fields["auto_defragment"].widget.attrs["value"] = TICKED
+        show_default_options(self.fields, "options.")
         self.fields["size"].required = True
         self.fields["size"].error_messages["required"] = _("Choose a size.")
         self.fields["hosts"] = MultipleValueField(label=_("Hosts"), required=False)
@@ -68,7 +69,7 @@ class ClusterForm(BaseOptionsForm):
         if not cleaned["tls"]:
             cleaned.update(dict.fromkeys(_TLS_SETTINGS, ""))
         values = with_field_defaults(CLUSTER_FIELDS, cleaned)
-        return ClusterRequest(
+        return new_cluster_request(
             **{
                 **values,
                 "size": cleaned["size"] or 0,
@@ -141,7 +142,7 @@ class ClusterForm(BaseOptionsForm):
             name
             for name in self.fields
             if self.is_setting(name)
-            and self.data.get(name, "") not in {"", _INITIAL_VALUES.get(name)}
+            and self.data.get(name, "") not in {"", INITIAL_VALUES.get(name)}
         )
 
 

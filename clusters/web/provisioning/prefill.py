@@ -11,8 +11,10 @@ from django.urls import reverse
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.backups.revisions import CANNOT_RAISE
+from clusters.core.etcd.default_options import without_default_options
 from clusters.core.health.diagnosis.causes import CauseFix
 from clusters.core.health.write_blockers import WRITES_BLOCKED
+from clusters.core.provisioning.defaults import DEFAULT_FLAGS
 from clusters.core.provisioning.fields import CLUSTER_FIELDS, FieldKind
 from clusters.core.reconfiguration.wal_replay import (
     MARKED_REMOVED,
@@ -30,6 +32,7 @@ from clusters.web.backups.restore_links import keep_revision_url
 from clusters.web.labels import LazyText
 from clusters.web.option_forms import format_field_value
 from clusters.web.provisioning.discovery_fields import PREFIX
+from clusters.web.provisioning.forms import TICKED, UNTICKED
 from clusters.web.provisioning.store_links import find_cluster_form_url, store_form_url
 
 # These are sent once for each value.
@@ -70,7 +73,9 @@ def _fill_in(data: QueryDict, request: ClusterRequest) -> None:
             _set_value(data, name, _field_value(row.kind, value))
         elif value:
             data.setlist(name, list(value))
-    for option, value in option_texts(request.options).items():
+    for name in DEFAULT_FLAGS:
+        data.setdefault(name, UNTICKED)
+    for option, value in option_texts(without_default_options(request.options)).items():
         _set_value(data, f"options.{option}", value)
     for name, setting in request.as_json()["discovery"].items():
         _set_value(data, f"{PREFIX}{name}", _joined(setting))
@@ -87,7 +92,7 @@ def _field_value(kind: FieldKind, value: Any) -> Any:
         case FieldKind.LABELS:
             return format_field_value(value)
         case FieldKind.FLAG:
-            return "on" if value else ""
+            return TICKED if value else ""
         case _:
             return _joined(value)
 

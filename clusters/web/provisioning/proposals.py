@@ -10,7 +10,7 @@ from django.utils.translation import gettext
 from clusters import queries
 from clusters.core.hosts.publishing import spans_machines
 from clusters.core.request import HostCandidate
-from clusters.core.spec import BootstrapMode, HostKind
+from clusters.core.spec import HostKind
 from clusters.queries import CheckView, PlanPreview
 from clusters.queries.hosts.candidates import default_host
 from clusters.web.parameters import clean_text, parse_number, text_param
@@ -18,7 +18,7 @@ from clusters.web.provisioning.discovery_section import (
     DiscoverySection,
     build_discovery_section,
 )
-from clusters.web.provisioning.forms import PRESELECTED, ClusterForm
+from clusters.web.provisioning.forms import INITIAL_VALUES, ClusterForm
 from clusters.web.provisioning.plan_form import BaseProposal, Blocker, request_digest
 from clusters.web.provisioning.prefill import form_data_from_operation
 from clusters.web.provisioning.settings_summary import summarize_cluster_settings
@@ -27,7 +27,6 @@ from clusters.web.provisioning.version_choices import (
     build_version_choices,
     with_safer_version,
 )
-from clusters.web.tls_default import OFF, SHOWN_DEFAULT, with_tls_default
 from clusters.web.who_connects import WhoConnects, read_who_connects
 
 DEFAULT_SIZE = 3
@@ -112,17 +111,12 @@ def initial_form_data(params: QueryDict) -> QueryDict:
     Query parameters override them.
     """
     data = form_data_from_operation(params.get("from", ""))
-    # A resumed form has no entry for a field that the user has cleared.
-    is_resumed = bool(data) or "making" in params
-    if not is_resumed and not any(name in params for name in PRESELECTED):
-        data.update(PRESELECTED)
     for name in params:
         data.setlist(name, params.getlist(name))
-    if not (is_resumed or "tls" in params or "accept" in params):
-        data[SHOWN_DEFAULT] = OFF
+    for name, value in INITIAL_VALUES.items():
+        data.setdefault(name, value)
     data.setdefault("name", queries.free_name("cluster"))
     data.setdefault("size", str(DEFAULT_SIZE))
-    data.setdefault("bootstrap", BootstrapMode.STATIC.value)
     best = default_host()
     if best:
         data.setdefault("hosts", best)
@@ -130,15 +124,12 @@ def initial_form_data(params: QueryDict) -> QueryDict:
 
 
 def bind_form(
-    data: QueryDict, candidates: Mapping[str, HostCandidate], *, keeps_on: bool = False
+    data: QueryDict, candidates: Mapping[str, HostCandidate]
 ) -> tuple[ClusterForm, WhoConnects]:
-    """Return the validated form, with the address and TLS that suit who connects."""
+    """Return the validated form, with the address that suits who connects."""
     hosts = [candidates[name] for name in data.getlist("hosts") if name in candidates]
     who = read_who_connects(data, hosts, network=data.get("network", "").strip())
-    is_exposed = who.is_remote or spans_machines(hosts)
-    form = ClusterForm(
-        with_tls_default(who.fill_in(data), default=is_exposed, keeps_on=keeps_on)
-    )
+    form = ClusterForm(who.fill_in(data))
     form.is_valid()
     form.add_problems(who.problems)
     return form, who

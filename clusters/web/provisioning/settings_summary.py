@@ -6,10 +6,11 @@ from django.utils.translation import gettext, ngettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.etcd.default_options import COMPACTION
 from clusters.core.spec import BootstrapMode
 from clusters.web.labels import LazyText
 from clusters.web.provisioning.discovery_fields import parse_mode
-from clusters.web.provisioning.forms import PRESELECTED, ClusterForm
+from clusters.web.provisioning.forms import ClusterForm
 from clusters.web.provisioning.store_forms import StoreForm
 
 _MODES: Mapping[str, LazyText] = {
@@ -21,6 +22,7 @@ _MODES: Mapping[str, LazyText] = {
 }
 # These are named in the summary rather than counted.
 _NAMED_FIELDS = frozenset({"version", "other_version", "client_ports", "client_port"})
+_COMPACTION_FIELDS = tuple(f"options.{name}" for name in COMPACTION)
 
 
 def summarize_cluster_settings(form: ClusterForm, version: str) -> tuple[str, ...]:
@@ -31,7 +33,7 @@ def summarize_cluster_settings(form: ClusterForm, version: str) -> tuple[str, ..
         form.data.get("other_version") or form.data.get("version") or version,
         str(_MODES[mode]),
         form.data.get("client_ports", ""),
-        (name for name in others if name not in {"bootstrap", *PRESELECTED}),
+        (name for name in others if name not in {"bootstrap", *_COMPACTION_FIELDS}),
     )
     return (*parts, _compaction(form))
 

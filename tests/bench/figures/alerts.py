@@ -22,6 +22,7 @@ from tests.bench.rest import PanelApi
 from tests.scenarios.panels import find_member_processes, ports, remove_members
 from tests.support import dependencies
 from tests.support.alerts.webhook_receiver import WebhookReceiver
+from tests.support.plain import PLAIN
 from tests.up.panels import Panel, until
 
 CLUSTERS = int(os.environ.get("BENCH_ALERT_CLUSTERS") or 10)
@@ -52,7 +53,7 @@ def measure(count: int) -> list[Outcome]:
 
 def _create(api: PanelApi, number: int, version: str) -> str:
     name = f"alert{number}"
-    body = {"name": name, "size": SIZE, "version": version, "hosts": ["local"]}
+    body = {**PLAIN, "name": name, "size": SIZE, "version": version, "hosts": ["local"]}
     api.create(body | ports(SIZE))
     return name
 

@@ -27,6 +27,7 @@ from tests.bench.panel import running
 from tests.bench.rest import PanelApi
 from tests.bench.restore_script import ScriptedCluster
 from tests.support import dependencies
+from tests.support.plain import PLAIN
 from tests.support.ports import free_ports
 from tests.up.panels import Panel
 
@@ -63,6 +64,7 @@ def filled_cluster(api: PanelApi, version: str) -> Iterator[list[str]]:
     ports = free_ports(2 * SIZE)
     api.create(
         {
+            **PLAIN,
             "name": NAME,
             "size": SIZE,
             "version": version,
@@ -162,7 +164,7 @@ def measure_recovery(count: int) -> list[Outcome]:
 
 def _time_recovery(panel: Panel, api: PanelApi, name: str, version: str) -> float:
     ports = free_ports(2 * SIZE)
-    body = {"name": name, "size": SIZE, "version": version, "hosts": ["local"]}
+    body = {**PLAIN, "name": name, "size": SIZE, "version": version, "hosts": ["local"]}
     own = {"client_ports": ports[:SIZE], "peer_ports": ports[SIZE:]}
     api.create(body | own)
     host = panel.home.path / "hosts/local"

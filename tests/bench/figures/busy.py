@@ -22,6 +22,7 @@ from tests.bench.panel import running
 from tests.bench.rest import PanelApi
 from tests.scenarios.panels import remove_members
 from tests.support import dependencies
+from tests.support.plain import PLAIN
 from tests.support.ports import free_ports
 from tests.up.panels import Panel
 
@@ -50,7 +51,13 @@ def create_clusters(api: PanelApi, size: int, version: str) -> list[int]:
 
     def create(number: int) -> int:
         port, peer_port = free_ports(2)
-        body = {"name": f"c{number}", "size": 1, "version": version, "hosts": ["local"]}
+        body = {
+            **PLAIN,
+            "name": f"c{number}",
+            "size": 1,
+            "version": version,
+            "hosts": ["local"],
+        }
         api.create(body | {"client_ports": [port], "peer_ports": [peer_port]})
         return port
 

@@ -20,6 +20,7 @@ from tests.bench.readiness import await_all
 from tests.bench.rest import PanelApi
 from tests.support import dependencies
 from tests.support.environment.offline import REPOSITORY
+from tests.support.plain import PLAIN
 from tests.support.ports import free_ports
 
 TARGET = 1.0
@@ -91,6 +92,7 @@ class Create:
     def body(self, name: str) -> dict[str, Any]:
         ports = free_ports(2 * SIZE)
         return {
+            **PLAIN,
             "name": name,
             "size": SIZE,
             "version": VERSION,

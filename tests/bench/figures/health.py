@@ -35,6 +35,7 @@ from tests.bench.simulator import METRICS_PAGE, Simulator, simulated
 from tests.support import dependencies
 from tests.support.alerts.webhook_receiver import WebhookReceiver
 from tests.support.external.external_etcd import running_etcd
+from tests.support.plain import PLAIN
 from tests.support.ports import free_ports
 from tests.up.panels import Panel, is_monitor, until
 
@@ -302,6 +303,7 @@ class Bench:
         ports = free_ports(6)
         seconds = self._door.create(
             {
+                **PLAIN,
                 "name": name,
                 "version": dependencies.etcd_dir("3").name,
                 "hosts": ["local"],

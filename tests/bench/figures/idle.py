@@ -22,6 +22,7 @@ from tests.bench.panel import running
 from tests.scenarios.panels import ports as new_ports
 from tests.scenarios.panels import remove_members
 from tests.support import dependencies
+from tests.support.plain import PLAIN
 from tests.support.ports import free_ports
 from tests.up.panels import Panel, descendants
 
@@ -40,6 +41,7 @@ def measure(_count: int) -> list[Outcome]:
         api.usable_host("local")
         ports = free_ports(6)
         body = {
+            **PLAIN,
             "name": "once",
             "version": etcd.name,
             "hosts": ["local"],

@@ -30,6 +30,7 @@ from tests.bench.panel import running
 from tests.bench.rest import PanelApi
 from tests.scenarios.panels import ports
 from tests.support import dependencies
+from tests.support.plain import PLAIN
 from tests.up.panels import Panel, until
 
 MB = int(os.environ.get("BENCH_LARGE_MB") or 4295)
@@ -76,7 +77,13 @@ class _LargeSides(Sides):
 
     def __init__(self, panel: Panel, api: PanelApi, etcd: Path) -> None:
         placed = ports(SIZE)
-        body = {"name": NAME, "size": SIZE, "version": etcd.name, "hosts": ["local"]}
+        body = {
+            **PLAIN,
+            "name": NAME,
+            "size": SIZE,
+            "version": etcd.name,
+            "hosts": ["local"],
+        }
         api.create(body | placed | {"options": _OPTIONS})
         api.rest.call("PATCH", f"/clusters/{NAME}/snapshots/schedule/", {"hours": None})
         endpoints = [f"127.0.0.1:{port}" for port in placed["client_ports"]]

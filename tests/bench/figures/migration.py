@@ -26,6 +26,7 @@ from tests.bench.rest import TIMEOUT, PanelApi
 from tests.bench.tools import run_tool
 from tests.support import dependencies
 from tests.support.external.external_etcd import ExternalEtcd, running_etcd
+from tests.support.plain import PLAIN
 from tests.support.ports import free_ports
 from tests.up.panels import until
 
@@ -80,7 +81,13 @@ def _by_panel(
     api.timed("/external-clusters/", {"name": source, **etcd.body})
     follow_next(api, source, "prove")
     port, peer_port = free_ports(2)
-    body = {"name": target, "size": 1, "version": etcd.line, "hosts": ["local"]}
+    body = {
+        **PLAIN,
+        "name": target,
+        "size": 1,
+        "version": etcd.line,
+        "hosts": ["local"],
+    }
     api.create(body | {"client_ports": [port], "peer_ports": [peer_port]})
     _await_idle(api)
     api.timed(f"{path}rehearsal/", {"to": target})

@@ -17,6 +17,7 @@ from tests.bench.panel import running, scratch
 from tests.bench.readiness import await_all
 from tests.bench.rest import PanelApi
 from tests.support import dependencies
+from tests.support.plain import PLAIN
 from tests.support.ports import free_ports
 from tests.up.panels import Panel
 
@@ -72,6 +73,7 @@ class Create:
     def body(self, name: str) -> dict[str, Any]:
         ports = free_ports(2 * SIZE)
         return {
+            **PLAIN,
             "name": name,
             "size": SIZE,
             "version": self.version,

@@ -22,7 +22,7 @@ from clusters.actions.migration.requests import (
 )
 from clusters.core.auth.restore import RESTART_PASSWORD_CLIENTS
 from clusters.core.errors import BackendError, PanelError
-from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
+from clusters.core.etcd.default_options import COMPACTION
 from clusters.core.migration.results import Proof
 from clusters.core.text import quote
 from clusters.engine import wiring
@@ -593,7 +593,7 @@ def test_the_target_gets_limits_that_only_the_source_s_variables_set(move):
 
 def test_the_source_s_auto_compaction_replaces_the_preselected_one(move):
     move.start_source(flags=["--auto-compaction-retention=7h"])
-    move.connect(options=PRESELECTED_OPTIONS)
+    move.connect(options=COMPACTION)
     Operation.objects.update(via="form")
     assert move.run(rehearse_migration(ACTOR, "old", "shop")) == DONE
     assert move.cut_over() == DONE

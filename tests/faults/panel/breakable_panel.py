@@ -27,6 +27,7 @@ from tests.scenarios.panels import (
 )
 from tests.support import dependencies
 from tests.support.environment.prepared import put_postgres_tables
+from tests.support.plain import PLAIN
 from tests.support.ports import free_port
 from tests.up.panels import Panel, alive, is_monitor, until
 
@@ -50,6 +51,7 @@ class BreakablePanel(PanelClient):
     ) -> tuple[int, Any, Any]:
         """POST a create, omitting None fields; return status, body and headers."""
         body = {
+            **PLAIN,
             "name": name,
             "size": size,
             "bootstrap": "static",

@@ -5,6 +5,7 @@ from contextlib import closing
 
 import pytest
 
+from clusters.core.etcd.default_options import COMPACTION
 from clusters.etcd.compat import open_client
 from tests.scenarios.alerts.test_takeover import MARK_RESTORED
 from tests.scenarios.changes import endpoints, submit_and_wait
@@ -153,7 +154,7 @@ def test_a_backup_from_before_a_rotation_has_a_way_out(name, driven, host, tmp_p
     assert "adopt" not in until(advice)
     submit_and_wait(driven, "POST", f"{path}/rotate-ca/", at_once | accept)
 
-    assert definition(driven, name)["options"] == options["options"]
+    assert definition(driven, name)["options"] == COMPACTION | options["options"]
     read = ("--command-timeout=3s", "get", "key", "--print-value-only")
     assert etcdctl("3.6", endpoint, issue(driven, name), *read).stdout == "kept\n"
     assert etcdctl("3.6", endpoint, retired, *read).returncode

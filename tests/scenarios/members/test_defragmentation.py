@@ -5,6 +5,7 @@ import pytest
 from clusters.etcd.compat import etcdrpc, open_client
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.panels import is_healthy, ports
+from tests.support.plain import PLAIN
 from tests.up.panels import until
 
 
@@ -14,7 +15,14 @@ def api(tmp_path_factory):
 
 
 def test_a_full_cluster_accepts_writes_again_under_another_leader(api):
-    body = {"name": "full", "hosts": ["local"], "size": 3, "version": "3.6", **ports(3)}
+    body = {
+        **PLAIN,
+        "name": "full",
+        "hosts": ["local"],
+        "size": 3,
+        "version": "3.6",
+        **ports(3),
+    }
     body["options"] = {"quota_backend_bytes": "16Mi"}
     api.succeeded(api.ask("POST", "/clusters/", body)[1]["operation"])
     request = etcdrpc.PutRequest(key=b"large", value=bytes(500_000))

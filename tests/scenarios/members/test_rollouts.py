@@ -11,6 +11,7 @@ from clusters.etcd.compat import open_client
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.panels import ports
 from tests.support.etcd.continuous_writer import ContinuousWriter
+from tests.support.plain import PLAIN
 from tests.up.panels import is_monitor, until
 
 
@@ -21,6 +22,7 @@ def api(tmp_path_factory):
 
 def define(name, size, **more):
     return {
+        **PLAIN,
         "name": name,
         "hosts": ["local"],
         "size": size,

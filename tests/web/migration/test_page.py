@@ -11,7 +11,7 @@ from clusters.actions.accounts.users import set_viewer
 from clusters.actions.external import migrated_source
 from clusters.actions.migration import conflicts, late_writes, requests
 from clusters.core.advice.evidence import Evidence
-from clusters.core.etcd.auto_compaction import PRESELECTED_OPTIONS
+from clusters.core.etcd.default_options import COMPACTION
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.errors import no_quorum_error
 from clusters.core.migration.results import CopyOutcome
@@ -120,9 +120,9 @@ def test_only_a_preselected_auto_compaction_is_replaced(
     row, via, own, found, is_carried
 ):
     store_evidence(row.source, flags={"auto-compaction-retention": found})
-    create = {"kind": "create", "request": {"options": PRESELECTED_OPTIONS}}
+    create = {"kind": "create", "request": {"options": COMPACTION}}
     Operation.objects.create(cluster=row.target, state="succeeded", via=via, **create)
-    row.target.options = PRESELECTED_OPTIONS | {"auto_compaction_retention": own}
+    row.target.options = COMPACTION | {"auto_compaction_retention": own}
     carried = compare_clusters(row.source, row.target).options
     assert carried == ({"auto_compaction_retention": found} if is_carried else {})
 

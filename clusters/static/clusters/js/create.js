@@ -37,7 +37,7 @@ async function preview() {
     return;
   }
   // Defaults for earlier values would undo later input, whose preview is scheduled.
-  apply(html, sent === changes ? [] : ["who-connects", "tls-switch"]);
+  apply(html, sent === changes ? [] : ["who-connects"]);
   previewedChanges = sent;
   markInvalid();
   planCheck();
