@@ -106,6 +106,7 @@ def test_late_writes_are_previewed_and_then_copied(api, monkeypatch):
         "keys": [{"key": "/a", "outcome": "put"}],
         "has_unlisted_writes": False,
         "may_recreate_keys": False,
+        "uncopied": 0,
     }
     assert api.found(PATH)["late_writes"]
 

@@ -139,7 +139,10 @@ def test_copying_says_that_some_writes_are_not_listed(manage, monkeypatch, flags
     late = {"late_writes": LATE, "has_unlisted_writes": True}
     store_migration("external", "a", checked_revision=9, **late)
 
-    assert "Some writes are not listed" in manage("copy_late_writes", "a", *flags).out
+    done = manage("copy_late_writes", "a", *flags)
+
+    assert "Some writes are not listed" in done.out
+    assert done.code == (0 if flags else 1)
 
 
 def test_no_copy_is_suggested_after_a_restore_of_the_target(manage):

@@ -16,6 +16,7 @@ from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.migration.late_writes import (
     HandledWrite,
     RecordedWrite,
+    count_uncopied,
     history_replaced_error,
 )
 from clusters.core.migration.results import CopiedKey, CopyOutcome, LateCopy
@@ -63,7 +64,10 @@ def copy_late_writes(actor: Actor, name: str, *, revision: int) -> LateCopy:
             if keys:  # etcd has applied these, even if the rest failed
                 change.confirm(**Counter(str(key.outcome) for key in keys))
                 count_after_request(target)
-    return _report(row, revision, keys)
+    # A health check may have found further writes meanwhile.
+    return _report(
+        ClusterMigration.objects.filter(pk=row.pk).first() or row, revision, keys
+    )
 
 
 def _report(row: ClusterMigration, revision: int, done: list[HandledWrite]) -> LateCopy:
@@ -76,6 +80,7 @@ def _report(row: ClusterMigration, revision: int, done: list[HandledWrite]) -> L
         ),
         has_unlisted_writes=row.has_unlisted_writes,
         may_recreate_keys=any(one.may_have_been_deleted for one in done),
+        uncopied=count_uncopied(load_writes(row), done),
     )
 
 

@@ -86,6 +86,9 @@ class LateCopyAnswer(Answer):
         "The target has compacted its history, so a new key may be one that it has "
         "created and deleted."
     )
+    uncopied = described(
+        "Keys that remain only on the source, except those whose lease has expired."
+    )
 
 
 @derived_from(results.KeySide)

@@ -54,6 +54,7 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.api.views.keyspace.base import KeysApiView, respond
+from clusters.core.migration.late_writes import incomplete_copy_error
 from clusters.queries.migration.prepare import propose_target
 from clusters.queries.migration.summary import (
     summarize_migration,
@@ -174,6 +175,8 @@ class LateWrites(KeysApiView):
     @extend_schema(
         operation_id="copy_late_writes",
         summary="Copy the source's late writes, except to keys that have changed",
+        description="If keys remain only on the source, the others are still copied, "
+        "and the answer is a 409 with the code `keys_skipped` and the same fields.",
         request=LateCopyBody,
         responses=LateCopyAnswer,
     )
@@ -182,6 +185,8 @@ class LateWrites(KeysApiView):
         body = LateCopyBody(data=request.data)
         body.is_valid(raise_exception=True)
         report = copy_late_writes(self.get_actor(), name, **body.validated_data)
+        if not report.is_complete:
+            raise incomplete_copy_error(report)
         return respond(LateCopyAnswer, report)
 
 

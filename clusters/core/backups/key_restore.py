@@ -8,6 +8,7 @@ from typing import Any, ClassVar, Self
 from clusters.core.keyspace.encoding import key_from_text, key_to_text
 from clusters.core.text import Text, say, say_count
 
+KEYS_SKIPPED = "keys_skipped"
 MAX_NAMED_KEYS = 20
 _MAX_NAME_LENGTH = 200
 
@@ -71,6 +72,8 @@ SKIP_REASONS = {
     KeyOutcome.TOO_LARGE: say("larger than the cluster's request limit"),
     KeyOutcome.NOT_IN_SNAPSHOT: say("not in the snapshot"),
 }
+# A key with an expired lease is not missed: etcd would have deleted it.
+_MISSED = SKIP_REASONS.keys() - {KeyOutcome.LEASE_EXPIRED}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -87,6 +90,11 @@ class RestoreProgress:
     resume_at: bytes
     counts: Mapping[str, int]
     names: Mapping[str, str]
+
+    @property
+    def is_complete(self) -> bool:
+        """Return whether every key was written, except those skipped for a lease."""
+        return not any(self.counts[outcome] for outcome in _MISSED)
 
     def advance(
         self, outcomes: Iterable[tuple[bytes, KeyOutcome]], resume_at: bytes

@@ -1,13 +1,14 @@
 """The writes to a source after its cut-over, as they are stored and sent to workers."""
 
 import re
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict, dataclass
 from typing import NamedTuple, Self
 
+from clusters.core.backups.key_restore import KEYS_SKIPPED
 from clusters.core.errors import ConflictError, field_error
-from clusters.core.migration.results import CONFLICTS, CopyOutcome
-from clusters.core.text import say
+from clusters.core.migration.results import CONFLICTS, CopyOutcome, LateCopy
+from clusters.core.text import NOTHING, join_sentences, say, say_count
 
 # The transaction of keys that were written together with one that is not listed.
 INCOMPLETE = -1
@@ -118,6 +119,45 @@ def join_transactions(writes: Iterable[RecordedWrite]) -> dict[str, int]:
         if first != second:
             earlier[second] = first
     return {key: find_first(group) for key, group in by_key.items()}
+
+
+def count_uncopied(
+    stored: Mapping[str, RecordedWrite], handled: Iterable[HandledWrite]
+) -> int:
+    """Count the keys that remain only on the source, unless their lease has expired."""
+    outcomes = {
+        key: write.outcome if write.is_settled else ""
+        for key, write in stored.items()
+        if write.is_open
+    }
+    outcomes |= {
+        one.write.key: one.outcome or ""
+        for one in handled
+        # A key that was written again meanwhile stays open.
+        if stored.get(one.write.key, one.write).revision == one.write.revision
+    }
+    missed = {"", *CONFLICTS} - {CopyOutcome.LEASE_MISSING}
+    return sum(outcome in missed for outcome in outcomes.values())
+
+
+def incomplete_copy_error(report: LateCopy) -> ConflictError:
+    """Return the result of a copy that has left keys behind, with its report."""
+    listed = say_count(
+        report.uncopied,
+        "{count} key is still only on the source.",
+        "{count} keys are still only on the source.",
+    )
+    unlisted = say("The source has writes that the panel cannot list.")
+    return ConflictError(
+        join_sentences(
+            say("The copy is incomplete."),
+            listed if report.uncopied else NOTHING,
+            unlisted if report.has_unlisted_writes else NOTHING,
+        ),
+        code=KEYS_SKIPPED,
+        advice=say("Keep the source until the migration shows no late writes."),
+        extra=asdict(report),
+    )
 
 
 def history_replaced_error(name: str, *, is_source: bool) -> ConflictError:

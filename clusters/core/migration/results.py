@@ -88,13 +88,20 @@ class LateCopy:
     """A preview or report of copying the source's writes up to its `revision`.
 
     With `may_recreate_keys`, the target has compacted the history that would show
-    whether it has created and deleted one of the new keys.
+    whether it has created and deleted one of the new keys. `uncopied` counts the keys
+    that are then only on the source, also from earlier copies and later revisions, but
+    not those whose lease has expired.
     """
 
     revision: int
     keys: tuple[CopiedKey, ...]
     has_unlisted_writes: bool = False
     may_recreate_keys: bool = False
+    uncopied: int = 0
+
+    @property
+    def is_complete(self) -> bool:
+        return not (self.uncopied or self.has_unlisted_writes)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -8,10 +8,15 @@ from typing import Any, ClassVar
 
 from clusters.backups.key_pairs import KeyScope, KeySource, Window, iter_windows
 from clusters.backups.key_restore import KeyWriter, Outcomes
-from clusters.core.backups.key_restore import KeyOutcome, KeySelection, RestoreProgress
+from clusters.core.backups.key_restore import (
+    KEYS_SKIPPED,
+    KeyOutcome,
+    KeySelection,
+    RestoreProgress,
+)
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError, PanelError, Unavailable
-from clusters.core.outcome import Done, NotYet, Outcome
+from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.text import Text, say
 from clusters.engine import shutdown
 from clusters.engine.job import Job
@@ -148,9 +153,18 @@ class WriteKeys(StepHandler):
     def verify(self, job: Job, observed: Any) -> Outcome | None:
         stored = json.loads(job.scratch[_PROGRESS])
         progress = self.attempt.progress_type.from_json(stored)
-        if _FINISHED in job.scratch:
-            return Done(message=progress.describe(), result=progress.counts)
-        return NotYet(why=progress.describe(), retry_in=0, progress=progress.as_json())
+        text = progress.describe()
+        if _FINISHED not in job.scratch:
+            return NotYet(why=text, retry_in=0, progress=progress.as_json())
+        if progress.is_complete:
+            return Done(message=text, result=progress.counts)
+        advice = say(
+            "The written keys stay. Check the skipped ones, and request those that you "
+            "still need again."
+        )
+        return Failed(
+            code=KEYS_SKIPPED, why=text, advice=advice, result=progress.counts
+        )
 
 
 class RestoreKeys(WriteKeys):

@@ -11,6 +11,7 @@ from django.utils.translation import gettext_noop
 from clusters.actions.migration.late_writes import copy_late_writes, preview_late_copy
 from clusters.actions.migration.requests import read_migration
 from clusters.actions.submission import AccessLevel
+from clusters.core.migration.late_writes import incomplete_copy_error
 from clusters.core.migration.results import CopyOutcome, LateCopy
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.migration_lines import (
@@ -53,11 +54,17 @@ class Command(PanelCommand):
                 found = copy_late_writes(self.actor, args.name, revision=found.revision)
         else:
             found = copy_late_writes(self.actor, args.name, revision=args.revision)
+        if not args.json:
+            for line in (
+                *self._describe(args, found),
+                *self._describe_rest(args, found),
+            ):
+                self.print_line(line)
+        if not (args.dry_run or found.is_complete):
+            self.report_error(args, incomplete_copy_error(found))
+            return ExitCode.FAILED
         if args.json:
             self.print_json(asdict(found))
-            return ExitCode.DONE
-        for line in (*self._describe(args, found), *self._describe_rest(args, found)):
-            self.print_line(line)
         return ExitCode.DONE
 
     def _describe_rest(self, args: Namespace, found: LateCopy) -> Iterator[str]:

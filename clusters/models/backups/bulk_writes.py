@@ -26,7 +26,7 @@ from clusters.models.step import StepRecord, StepState
 
 # How long the snapshot after a restore or write is tried, if it is preempted or fails.
 FOLLOW_UP = timedelta(days=1)
-# The operations that restored a cluster in place, or created its successor.
+# The operations that restored a cluster in place, or raised a new one's revision.
 HAS_RESTORED = Q(
     steps__kind=StepKind.COMMIT_DATA, steps__state=StepState.SUCCEEDED
 ) | Q(kind=OperationKind.CREATE, request__raise_revision=True)
@@ -100,10 +100,10 @@ def _find_operations(
         operation__cluster__isnull=False,
         operation__finished_at__range=period,
     )
-    columns = ("operation__cluster", "operation__finished_at", "state", "result")
-    for pk, ended, state, counts in steps.values_list(*columns):
+    columns = ("operation__cluster", "operation__finished_at", "result")
+    for pk, ended, counts in steps.values_list(*columns):
         changes = map(counts.get, (KeyOutcome.RESTORED, KeyOutcome.SOURCE_DELETED))
-        if state != StepState.SUCCEEDED or any(changes):
+        if KeyOutcome.RESTORED not in counts or any(changes):  # only its end counts
             yield pk, ended
 
 

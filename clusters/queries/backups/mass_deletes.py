@@ -19,7 +19,6 @@ from clusters.core.plan import StepKind
 from clusters.models import ChangeSegment, Cluster, StepRecord
 from clusters.models.availability import is_here
 from clusters.models.clusters.restores import find_last_restore
-from clusters.models.step import StepState
 from clusters.queries.backups.recorded_changes import get_snapshot_root
 from clusters.queries.backups.restore_window import MassDelete, to_datetime
 
@@ -123,7 +122,7 @@ def _count_restored(
         operation__cluster=UUID(cluster_uuid),
         operation__created_at__gte=since,
         kind=StepKind.RESTORE_KEYS,
-        state=StepState.SUCCEEDED,
+        result__has_key=KeyOutcome.RESTORED.value,  # also if it has skipped others
     )
     count, periods = 0, [(since.timestamp(), until)]
     columns = ("operation__request", "result", "operation__created_at", "finished_at")

@@ -8,6 +8,7 @@ from typing import Any
 from django.db.models import Q, QuerySet
 
 from clusters.core.backups.key_import import OLD_KEYS_REMAIN
+from clusters.core.backups.key_restore import KEYS_SKIPPED
 from clusters.core.errors import NotFoundError
 from clusters.core.migration.rules import UNCOPIED
 from clusters.core.operations.kinds import OPERATIONS
@@ -28,6 +29,7 @@ PAGE_SIZE = 50
 EVENT_PAGE = 500
 PAUSED = "paused"
 INCOMPLETE = "incomplete"
+_NEED_NEW_COMPARISON = ("comparison_outdated", KEYS_SKIPPED)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -87,7 +89,7 @@ class OperationRow:
     @property
     def condition(self) -> str:
         """Return the display state: `paused`, `incomplete`, or the state code."""
-        if self.code in {OLD_KEYS_REMAIN, UNCOPIED}:
+        if self.code in {KEYS_SKIPPED, OLD_KEYS_REMAIN, UNCOPIED}:
             return INCOMPLETE
         return PAUSED if self.paused_at else self.state
 
@@ -289,7 +291,7 @@ def stopped_at_snapshot(operation: Operation) -> bool:
 def _can_retry(operation: Operation) -> bool:
     if not operation.is_over or operation.state == OperationState.SUCCEEDED:
         return False
-    if operation.remedy == DISCONNECT or operation.code == "comparison_outdated":
+    if operation.remedy == DISCONNECT or operation.code in _NEED_NEW_COMPARISON:
         return False
     # An import's file is deleted when it ends.
     return (

@@ -10,11 +10,13 @@ from django.views.decorators.http import require_POST, require_safe
 from clusters import queries
 from clusters.actions.migration import late_writes, requests
 from clusters.core.errors import ConflictError, SpecError, field_error
+from clusters.core.migration.late_writes import incomplete_copy_error
 from clusters.core.quantities import parse_integer
 from clusters.core.text import quote
 from clusters.forms import PortList
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.migration.views import find_migration, find_write_rate
+from clusters.queries.texts import translate
 from clusters.web.labels import COPY_OUTCOMES
 from clusters.web.migration.steps import CUT_OVER, REHEARSE, render_steps
 from clusters.web.parameters import text_param
@@ -81,6 +83,8 @@ def copy(request: HttpRequest, name: str) -> HttpResponse:
             found = late_writes.copy_late_writes(actor, name, revision=revision)
     except (SpecError, ConflictError) as error:
         return render_steps(request, name, error=error)
+    if not (is_preview or found.is_complete):
+        messages.warning(request, translate(incomplete_copy_error(found).text))
     if not found.keys:  # as when the result is reloaded
         messages.info(request, _("There are no late writes to copy."))
         return redirect("cluster_migration", name=name)

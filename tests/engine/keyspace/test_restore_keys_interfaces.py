@@ -16,11 +16,13 @@ from clusters.core.errors import NotFoundError
 from clusters.models import ApiToken, AuditEntry, Operation, Snapshot
 from clusters.models.operation import Via
 from tests.engine.keyspace import key_restore
+from tests.management import conftest as commands
 
 pytestmark = pytest.mark.real
 
 broker, etcd = key_restore.broker, key_restore.etcd
 connect, keys = key_restore.connect, key_restore.keys
+manage = commands.manage
 
 SCRIPT = "<script>1</script>"
 
@@ -134,6 +136,22 @@ def test_commands_compare_and_restore(mistake, capsys):
     assert mistake.values().keys() == {"c"}
     assert json.loads(run("restore_keys", prefix, "--json"))["kind"] == "restore_keys"
     assert finish_latest(mistake) == "Restored 2 keys."
+
+
+def test_a_restore_that_skips_a_key_fails_in_every_interface(mistake, client, manage):
+    operation = mistake.request_restore()
+    mistake.put({"a": b"later"})
+    mistake.finish(operation)
+
+    assert mistake.values().keys() == {"a", "c", SCRIPT}
+    shown = manage("show_operation", str(operation.pk), "--follow")
+    assert (shown.code, "State: incomplete" in shown.out) == (1, True)
+    assert manage("show_operation", str(operation.pk), "--follow", "--json").code == 1
+    answer = client.get(f"/api/v1/operations/{operation.pk}/").json()
+    assert (answer["state"], answer["code"]) == ("failed", "keys_skipped")
+    page = client.get(reverse("operation", args=[operation.pk])).text
+    assert "Restored 1 key. Skipped 1 key (written after the comparison)" in page
+    assert ("incomplete" in page, "Try again" in page) == (True, False)
 
 
 def test_limited_token_cannot_read_the_snapshot_of_another_cluster(mistake, ann):

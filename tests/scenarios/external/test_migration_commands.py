@@ -40,7 +40,10 @@ def write_late_and_copy(commands, name, source, on_target):
     preview = run(f"copy-late-writes {name} --dry-run")
     assert "Keys to copy: 2. To leave unchanged: 1." in preview
     assert not on_target("get", "/app/new")
-    copied = read(re.search(r"copy-late-writes .* --revision \d+", preview)[0])
+    copied = commands.refusal(
+        re.search(r"copy-late-writes .* --revision \d+", preview)[0]
+    )
+    assert (copied["code"], copied["uncopied"]) == ("keys_skipped", 1)
     assert {each["key"]: each["outcome"] for each in copied["keys"]} == {
         "/app/both": "changed_on_target",
         "/app/gone": "delete",

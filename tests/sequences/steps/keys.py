@@ -45,7 +45,7 @@ def rename_keys(world: World, _: str) -> None:
     body = {"prefix": f"{prefix}old/", "new_prefix": f"{prefix}new/", "rename": True}
     seen = _send(world, "POST", world.path("keys/copy/?dry_run=true"), body)["revision"]
     _put(world, f"{prefix}new/b", "theirs", 0)
-    world.change("keys/copy/", {**body, "revision": seen})
+    _write_all_but_one(world, "keys/copy/", {**body, "revision": seen})
     kept = {"old/b": "value-b", "new/b": "theirs"}
     _require_values(world, prefix, {"new/a": "value-a", "new/c": "value-c", **kept})
 
@@ -57,7 +57,7 @@ def import_keys(world: World, _: str) -> None:
     file = {prefix + name: value for name, value in values.items()}
     seen = _send(world, "POST", f"{path}?dry_run=true", file)["revision"]
     _put(world, f"{prefix}b", "theirs", 0)
-    world.change(f"keys/import/?revision={seen}", file)
+    _write_all_but_one(world, f"keys/import/?revision={seen}", file)
     _require_values(world, prefix, values | {"b": "theirs"})
 
 
@@ -74,8 +74,14 @@ def restore_keys(world: World, _: str) -> None:
     compared = world.rest.get(world.path(f"{path}comparison/?prefix={prefix}"))
     _put(world, f"{prefix}b", "new", 0)
     body = {name: compared[name] for name in ("revision", "cluster_id")}
-    world.change(f"{path}restore-keys/", {"prefix": prefix, "changed": True, **body})
+    body |= {"prefix": prefix, "changed": True}
+    _write_all_but_one(world, f"{path}restore-keys/", body)
     _require_values(world, prefix, {"a": "old", "b": "new", "c": "old"})
+
+
+def _write_all_but_one(world: World, action: str, body: dict[str, Any]) -> None:
+    """Request a write that must skip a key, and so must not end as a success."""
+    world.request("POST", world.path(action), body).require_code("keys_skipped")
 
 
 def roll_forward(world: World, _: str) -> None:
