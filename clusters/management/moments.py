@@ -12,9 +12,9 @@ from django.utils.translation import gettext as _
 
 from clusters.actions.backups.point_in_time import preview_point_in_time
 from clusters.core.backups.change_log import LOG_DOWNLOADING
-from clusters.core.errors import ConflictError
+from clusters.core.errors import ConflictError, NotFoundError
 from clusters.management.base import PanelCommand
-from clusters.queries.backups.point_in_time import PointInTimePreview
+from clusters.queries.backups.point_in_time import PointInTimePreview, find_subject
 from clusters.queries.backups.point_in_time_checks import Moment
 from clusters.queries.lookup import find_history
 from clusters.queries.texts import translate
@@ -41,12 +41,22 @@ def has_moment(args: Namespace) -> bool:
     return args.at is not None or args.at_revision is not None
 
 
+def names_history(command: PanelCommand, args: Namespace) -> bool:
+    """Return whether the argument names a cluster, and not a snapshot or an upload."""
+    name, snapshot = find_history(args.snapshot, scope=command.actor.scope)
+    try:
+        return not snapshot and bool(find_subject(name, "").cluster_uuid)
+    except NotFoundError:  # only uploads have this name
+        return False
+
+
 def preview_moment(
     command: PanelCommand, args: Namespace
 ) -> tuple[str, Moment, PointInTimePreview]:
     """Return the cluster's name, the moment to request, and its preview."""
     name, snapshot = find_history(args.snapshot, scope=command.actor.scope)
     moment = Moment(at=args.at or "", revision=args.at_revision, snapshot=snapshot)
+    moment = moment if has_moment(args) else moment.or_newest()
     choose = partial(preview_point_in_time, command.actor, name, **asdict(moment))
     preview = after_log_download(command, args, choose)
     if snapshot and not args.json:

@@ -57,6 +57,7 @@ def add_settings_arguments(parser: CommandParser, *, is_clone: bool = False) -> 
         action=BooleanOptionalAction,
         help=_("use TLS (default: if the old cluster did)"),
     )
+    add_keep_revision(parser)
     if is_clone:  # it always has its own
         parser.set_defaults(new_cas=False)
         return
@@ -72,6 +73,7 @@ def parse_restore_settings(args: Namespace) -> RestoreSettings:
     return RestoreSettings(
         version=args.version,
         size=args.size,
+        raise_revision=not args.keep_revision,
         tls=args.tls,
         new_cas=args.new_cas,
         client_ports=args.client_port,

@@ -11,10 +11,11 @@ from clusters.management.tables import format_table
 from clusters.queries import SnapshotRow
 
 
-def add_snapshot_argument(parser: CommandParser) -> None:
+def add_snapshot_argument(parser: CommandParser, help_text: str = "") -> None:
     parser.add_argument(
         "snapshot",
-        help=_(
+        help=help_text
+        or _(
             "snapshot ID, ID prefix, or cluster name (for the newest backup of its "
             "current data)"
         ),

@@ -204,9 +204,13 @@ def test_after_a_reset_a_new_panel_restores_nothing_by_name(store, manage, tmp_p
     reset = good.taken_at.timestamp() + 60
     empty = store(branch=BranchPosition(reset=reset, in_doubt=True))
 
-    for line in ("restore_cluster a --as b", "restore_keys a --prefix /"):
+    for line, code in (
+        ("restore_cluster a --as b", "several_histories"),
+        ("restore_cluster a --in-place", "snapshot_after_reset"),
+        ("restore_keys a --prefix /", "snapshot_after_reset"),
+    ):
         refused = manage(*line.split(), "--json")
-        assert (refused.code, refused.json()["code"]) == (2, "snapshot_after_reset")
+        assert (refused.code, refused.json()["code"]) == (2, code)
         assert str(good.pk)[:8] in refused.out
     saved = manage("save_snapshot", "a", str(tmp_path))
     assert (saved.code, "after its data went back" in saved.err) == (0, True)

@@ -32,7 +32,9 @@ def record_stopped(driven: PanelClient) -> dict[str, Any]:
     submit_and_wait(driven, "POST", f"{_PATH}stop/", consent)
 
     ports = {"client_ports": [FIRST_PORT + 36], "peer_ports": [FIRST_PORT + 37]}
-    submit_and_wait(driven, "POST", f"{_PATH}clone/", {"name": "review"} | one | ports)
+    # The packaged etcdutl cannot raise the revision.
+    clone = {"name": "review", "raise_revision": False}
+    submit_and_wait(driven, "POST", f"{_PATH}clone/", clone | one | ports)
     driven.started("review")
     return {"cluster": "staging", "key_file": _remove_destination(driven)}
 

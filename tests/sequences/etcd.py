@@ -102,6 +102,14 @@ class Connection:
         pairs = self.kv.Range(request, **self.options).kvs
         return {pair.key.decode(): pair.value for pair in pairs}
 
+    def is_watch_refused(self, revision: int) -> bool:
+        """Return whether a watch from that revision ends as compacted."""
+        create = etcdrpc.WatchCreateRequest(**prefix_range(""), start_revision=revision)
+        requests = iter([etcdrpc.WatchRequest(create_request=create)])
+        answers = etcdrpc.WatchStub(self.channel).Watch(requests, **self.options)
+        first = next(one for one in answers if one.canceled or not one.created)
+        return bool(first.compact_revision)
+
     def add_root(self) -> None:
         user, role = {"name": USER}, "root"
         calls = (

@@ -33,8 +33,10 @@ def record_operation(actor: Requester, operation: Operation) -> None:
     if operation.kind in {OperationKind.RESTORE, OperationKind.RECOVER}:
         request["accept"] = [c for c in request.get("accept", ()) if c not in _IMPLIED]
     new = _flatten({k: v for k, v in request.items() if k not in _OMITTED and v})
-    if operation.kind != OperationKind.CREATE and "raise_revision" in request:
-        new["raise_revision"] = request["raise_revision"]  # false is not its default
+    is_copy = "snapshot" in operation.request or "clone" in operation.request
+    if "raise_revision" in request or (is_copy and operation.rules.creates_cluster):
+        # False is not its default, but a create leaves it out.
+        new["raise_revision"] = request.get("raise_revision", False)
     record(
         actor,
         action.name,

@@ -65,6 +65,8 @@ def retry_clone(actor: Actor, old: Operation) -> Operation:
     asked, name = old.request["clone"], old.cluster_name
     if not Cluster.objects.filter(pk=asked["cluster_uuid"]).exists():
         raise source_gone_error(asked["source"], name)
+    # Clones of earlier releases kept the revision, whatever their settings say.
+    raises = {"raise_revision": old.request.get("raise_revision", False)}
     return _start(
         actor,
         _find_fresh(asked["source"]),
@@ -72,7 +74,7 @@ def retry_clone(actor: Actor, old: Operation) -> Operation:
         old.request,
         hosts=asked["hosts"],
         accept=old.request["accept"],
-        settings=RestoreSettings.from_values(asked["settings"]),
+        settings=RestoreSettings.from_values(asked["settings"] | raises),
     )
 
 

@@ -53,7 +53,8 @@ class PastRestoreBody(TakeSnapshotBody, RestoreBody, KeySelectionBody):
 
     def to_moment(self) -> Moment:
         names = self.validated_data.keys() & {"at", "revision", "snapshot"}
-        return Moment(**{name: self.validated_data[name] for name in names})
+        moment = Moment(**{name: self.validated_data[name] for name in names})
+        return moment.or_newest() if self.validated_data["name"] else moment
 
     def find_selection(self) -> KeySelection | None:
         """Return None if the whole cluster is to be restored."""

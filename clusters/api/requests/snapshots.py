@@ -20,7 +20,7 @@ from clusters.api.requests.base import (
     optional_text,
     text_parameter,
 )
-from clusters.core.backups.restore_settings import RestoreSettings
+from clusters.core.backups.restore_settings import UNCHANGED, RestoreSettings
 from clusters.core.quantities import HOUR, SECOND
 
 _PORTS = (
@@ -92,6 +92,11 @@ class _NewClusterBody(StrictSerializer):
         help_text="TLS for the new cluster. Default: on if the old one had it; only an "
         "uploaded snapshot can then do without.",
     )
+    raise_revision = StrictBooleanField(
+        default=UNCHANGED.raise_revision,
+        help_text="Continue far above the old revisions, so that a watch that resumes "
+        "from one gets an error. If false, restart all clients that use the data.",
+    )
 
 
 class CloneBody(_NewClusterBody):
@@ -118,12 +123,6 @@ class RestoreBody(_NewClusterBody):
         "days."
     )
     confirm = optional_text("The cluster's name, for a restore in place.")
-    raise_revision = StrictBooleanField(
-        default=True,
-        help_text="Raise the revision far above the old ones, so that watching clients "
-        "notice the restore. Applies in place, or if the snapshot's cluster was "
-        "deleted or is external.",
-    )
 
     def new_cluster_settings(self) -> RestoreSettings:
         """Return the new cluster's settings; raise SpecError if sent with

@@ -44,7 +44,7 @@ class PointInTimeRestore(ClusterApiView):
         summary="Restore the newest data, a time or a revision",
         description="In place (`in_place` and `confirm`), as a new cluster (`name`), "
         "or only some keys (`prefix` or `keys`). For a new cluster, the old one need "
-        "not exist anymore.",
+        "not exist anymore, and the default is its newest data.",
         parameters=[DryRunQuery, IDEMPOTENCY_KEY],
         request=PastRestoreBody,
         responses={

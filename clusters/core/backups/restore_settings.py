@@ -29,7 +29,11 @@ _QUOTA_MARGIN = 256 * 1024
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RestoreSettings:
-    """Empty values keep the snapshot's defaults. An option set to None is removed."""
+    """Empty values keep the snapshot's defaults. An option set to None is removed.
+
+    Without `raise_revision`, the watch of a client that moves from the source waits
+    for a revision that the new cluster has not reached, and misses the events before.
+    """
 
     version: str = ""
     size: int | None = None
@@ -62,7 +66,7 @@ class RestoreSettings:
         return replace(
             request,
             version=version,
-            raise_revision=request.raise_revision and self.raise_revision,
+            raise_revision=self.raise_revision,
             image=_image_for(request.image, version),
             size=request.size if self.size is None else self.size,
             client_ports=tuple(self.client_ports),

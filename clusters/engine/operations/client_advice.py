@@ -31,7 +31,16 @@ def advise_clients(operation: Operation, state: OperationState) -> Text:
     if operation.kind in {OperationKind.RESTORE, OperationKind.RECOVER}:
         key = read_result(str(operation.pk), StepKind.COMMIT_DATA).get("snapshot", "")
     elif operation.kind == OperationKind.CREATE and state == OperationState.SUCCEEDED:
-        request = operation.request
-        key = request.get("snapshot", "") if request.get("raise_revision") else ""
+        key = operation.request.get("snapshot", "")
+        key = "" if _has_managed_source(key) else key
     has_users = Snapshot.objects.filter(key=key, manifest__authentication=True)
     return RESTART_PASSWORD_CLIENTS if key and has_users.exists() else NOTHING
+
+
+def _has_managed_source(key: str) -> bool:
+    """Return whether the snapshot's cluster is still here, and so keeps its clients."""
+    row = Snapshot.objects.filter(key=key).first()
+    if row is None:
+        return False
+    named = Cluster.objects.filter(name=row.cluster_name)
+    return any(one.is_managed and str(one.pk) == row.cluster_uuid for one in named)

@@ -32,6 +32,7 @@ from clusters.engine.steps.restore_state import (
     HIGHEST_REVISION_KEY,
     TAKEN_BY,
     build_commit_result,
+    find_copied_snapshot,
     find_highest_revision,
     get_sides,
     get_source_snapshot,
@@ -66,12 +67,6 @@ class PrepareRestore(StepHandler):
     def evaluate(self, job: Job, observed: object) -> Outcome | None:
         if not observed:
             return await_download(job)
-        if CANNOT_RAISE in job.scratch:
-            text = say(
-                "This etcdutl cannot raise the revision. Restart all clients of the "
-                "deleted cluster."
-            )
-            return Done(message=text, result={CANNOT_RAISE: True})
         if _PREPARED not in job.scratch:
             return None
         highest = int(job.scratch[_PREPARED])
@@ -79,14 +74,8 @@ class PrepareRestore(StepHandler):
         return Done(message=text, result={HIGHEST_REVISION_KEY: highest})
 
     def apply(self, job: Job, observed: object) -> None:
-        try:
-            for host in job.spec.hosts:
-                ensure_etcdutl(job, host)
-        except BackendError as error:
-            if job.formed or error.code != CANNOT_RAISE:
-                raise
-            job.scratch[CANNOT_RAISE] = error.code  # a new cluster replaces nothing
-            return
+        for host in job.spec.hosts:
+            ensure_etcdutl(job, host)
         require_own_addresses(job.spec, job.backends)
         old = with_old_members(job)
         if get_sides(job):
@@ -95,9 +84,8 @@ class PrepareRestore(StepHandler):
             pk=job.operation, kind=OperationKind.RECOVER
         ).exists():
             require_no_quorum(old)
-        job.scratch[_PREPARED] = str(
-            find_highest_revision(old, get_source_snapshot(job))
-        )
+        source = find_copied_snapshot(job) or get_source_snapshot(job)
+        job.scratch[_PREPARED] = str(find_highest_revision(old, source))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -145,7 +133,7 @@ class RestoreData(StepHandler):
         if observed.volume is not None and _is_leftover(job, observed.volume):
             job.driver.remove_volume(job.volume)
         prepared = get_step_result(job, StepKind.PREPARE_RESTORE)
-        if CANNOT_RAISE in prepared:
+        if CANNOT_RAISE in prepared:  # an earlier release went on without the bump
             job = replace(job, spec=replace(job.spec, raises_revision=False))
         bump = revision_bump(
             observed.snapshot.revision, prepared.get(HIGHEST_REVISION_KEY, 0)

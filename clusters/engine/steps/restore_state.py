@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any
 
-from django.db.models import Max, QuerySet
+from django.db.models import Max, Q, QuerySet
 from django.utils import timezone
 
 from clusters.core.backups.manifest import (
@@ -71,6 +71,14 @@ def get_source_snapshot(job: Job) -> Manifest | None:
     return job.backends.catalog.folder.manifest(key) if "/" in key else None
 
 
+def find_copied_snapshot(job: Job) -> Manifest | None:
+    """Return the snapshot that a create names, from which it may write its own."""
+    creates = Operation.objects.filter(pk=job.operation, kind=OperationKind.CREATE)
+    key = creates.values_list("request__snapshot", flat=True).first()
+    row = Snapshot.objects.filter(key=key).first() if key else None
+    return Manifest.from_json(row.manifest) if row else None
+
+
 def _get_source_key(operation: str, spec: ClusterSpec) -> str:
     """Resolve a placeholder, if the step that takes the snapshot has finished."""
     if (key := spec.snapshot) not in TAKEN_BY:
@@ -131,8 +139,11 @@ def find_highest_revision(old: Job, source: Manifest | None) -> int:
     restore not yet observed.
     """
     cluster = Cluster.objects.get(name=old.spec.name)
-    observed = Observation.objects.filter(cluster=cluster).first()
     names = _related_names(cluster, source)
+    # The source of a new cluster may still serve, far above its snapshots.
+    observed = Observation.objects.filter(
+        cluster__name__in={cluster.name} if old.formed else names
+    )
     snapshots = Snapshot.objects.filter(
         cluster_name__in=names, manifest__uploaded=False
     )
@@ -143,10 +154,11 @@ def find_highest_revision(old: Job, source: Manifest | None) -> int:
     )
     is_foreign = not old.formed and source is not None and _is_foreign(source)
     return max(
-        RevisionWatermark.from_facts(
-            observed.cluster_facts if observed else {}
-        ).highest_revision,
         _highest_from_snapshots(snapshots, commits, is_foreign=is_foreign),
+        *(
+            RevisionWatermark.from_facts(o.cluster_facts).highest_revision
+            for o in observed
+        ),
         *(report.revision for report in _reports(old).values()),
         *(int(step.result.get(HIGHEST_REVISION_KEY, 0)) for step in commits),
         *(
@@ -187,19 +199,18 @@ def _is_foreign(source: Manifest) -> bool:
 def _related_names(cluster: Cluster, source: Manifest | None) -> set[str]:
     """Return the names of clusters that may have had the same clients.
 
-    These are this cluster, the cluster of `source`, and that one's earlier successors.
+    These are this cluster, the cluster of `source`, and that one's earlier copies.
     """
     if source is None:
         return {cluster.name}
-    creates = Operation.objects.filter(
-        kind=OperationKind.CREATE, request__raise_revision=True
+    copies = Operation.objects.filter(
+        Q(request__snapshot__startswith=f"{source.cluster_uuid}/")
+        | Q(request__clone__cluster_uuid=source.cluster_uuid),
+        kind=OperationKind.CREATE,
+        request__raise_revision=True,
     )
-    successors = (
-        create.cluster_name
-        for create in creates
-        if create.request["snapshot"].startswith(f"{source.cluster_uuid}/")
-    )
-    return {cluster.name, source.cluster, *successors}
+    names = copies.values_list("cluster_name", flat=True)
+    return {cluster.name, source.cluster, *names}
 
 
 def build_commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:

@@ -2,7 +2,7 @@
 
 from argparse import Namespace
 from collections.abc import Callable
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from functools import partial
 from typing import Any
 from uuid import UUID
@@ -32,12 +32,12 @@ from clusters.management.moments import (
     add_moment_arguments,
     has_moment,
     moment_json,
+    names_history,
     preview_moment,
     print_notes,
 )
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import (
-    add_keep_revision,
     add_settings_arguments,
     new_cluster_lines,
     parse_restore_settings,
@@ -62,14 +62,20 @@ class Command(RestoreCommand):
 
     help = gettext_noop("Restore a snapshot or a time, as a new cluster or in place.")
     examples = (
-        "shop --at latest --as shop2 --wait",
+        "shop --as shop2 --wait",
         "shop --at '10m ago' --in-place --dry-run",
         "1f3a9c2e --in-place --wait",
     )
     performs = actions.restore_in_place
 
     def add_arguments(self, parser: CommandParser) -> None:
-        add_snapshot_argument(parser)
+        add_snapshot_argument(
+            parser,
+            _(
+                "snapshot ID, ID prefix, or cluster name (with --as, for its newest "
+                "data; with --in-place, for its newest snapshot)"
+            ),
+        )
         add_moment_arguments(parser)
         mode = parser.add_mutually_exclusive_group(required=True)
         mode.add_argument(
@@ -112,7 +118,6 @@ class Command(RestoreCommand):
             action="store_true",
             help=_("show the plan and what would be lost, and change nothing"),
         )
-        add_keep_revision(parser)
         add_settings_arguments(parser)
         super().add_arguments(parser)
 
@@ -122,12 +127,11 @@ class Command(RestoreCommand):
             require_token_scope(self.actor, TokenScope.REFUSED)
 
     def run(self, args: Namespace) -> ExitCode:
-        if has_moment(args):
+        if has_moment(args) or (not args.in_place and names_history(self, args)):
             return self._restore_moment(args)
         found = find_snapshot_to_restore(args.snapshot, scope=self.actor.scope)
         settings = parse_restore_settings(args)
         if not args.in_place:
-            settings = replace(settings, raise_revision=not args.keep_revision)
             return self._restore_as_new(args, found, settings)
         settings.refuse_in_place()
         if args.dry_run:
@@ -149,7 +153,7 @@ class Command(RestoreCommand):
                 self.actor,
                 found,
                 confirm=confirm,
-                raise_revision=not args.keep_revision,
+                raise_revision=settings.raise_revision,
                 accept=codes,
             ),
             _("Do it anyway? [y/N] "),
@@ -157,7 +161,7 @@ class Command(RestoreCommand):
         return self.report_operation(args, operation)
 
     def _restore_moment(self, args: Namespace) -> ExitCode:
-        settings, raises = parse_restore_settings(args), not args.keep_revision
+        settings = parse_restore_settings(args)
         name, moment, point_in_time = preview_moment(self, args)
         problems: tuple[Problem, ...] = ()
         if args.in_place:
@@ -173,17 +177,17 @@ class Command(RestoreCommand):
         else:
             self._lead_with_new_keys(args, point_in_time.keys_afterwards)
         print_notes(self, args, point_in_time)
-        more: dict[str, str] = {}
+        new: dict[str, Any] = {}
         if args.dry_run and not args.in_place:
             chosen = {"hosts": args.host, "accept": args.accept, "settings": settings}
             preview = check_as_new(name, point_in_time, args.new_name, **chosen)
             self._describe(args, preview)
-            more["reachability"] = preview.reachability
+            new = asdict(preview)
         if args.dry_run:
             if args.json:
                 self.print_json(
-                    moment_json(point_in_time)
-                    | more
+                    new
+                    | moment_json(point_in_time)
                     | {"problems": problems_json(problems)}
                 )
             for line in () if args.json else plan_lines((), problems):
@@ -193,13 +197,15 @@ class Command(RestoreCommand):
             restore_point_as_new,
             new_name=args.new_name,
             hosts=args.host,
-            settings=replace(settings, raise_revision=raises),
+            settings=settings,
         )
         if args.in_place:
             question = _("Type %s to restore it to this data: ")
             confirm = read_confirmation(self, args, name, question)
             start = partial(
-                restore_point_in_place, confirm=confirm, raise_revision=raises
+                restore_point_in_place,
+                confirm=confirm,
+                raise_revision=settings.raise_revision,
             )
         operation = with_accepted_warnings(
             self,

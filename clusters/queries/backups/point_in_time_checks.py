@@ -1,8 +1,8 @@
 """What would refuse the restore of a moment, for dry runs and the restore itself."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass
-from typing import Any
+from dataclasses import dataclass, replace
+from typing import Any, Self
 
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.backups.key_validation import selection_problems
@@ -31,6 +31,10 @@ class Moment:
     at: str = ""
     revision: int | None = None
     snapshot: str = ""
+
+    def or_newest(self) -> Self:
+        """Return the data that a new cluster gets if a request names only a cluster."""
+        return replace(self, at="latest") if self == Moment() else self
 
     def parse(self, name: str) -> PointInTimeTarget:
         return parse_target(name, self.at, self.revision, self.snapshot)

@@ -45,6 +45,7 @@ _PORTS = ("client_ports", "peer_ports")
 _FIELDS = ("name", "version", "size", *_PORTS)
 # The value of the button that only shows the form again.
 PREVIEW = "preview"
+KEEP_REVISION = "keep_revision"
 
 
 class RestoreForm(BaseOptionsForm):
@@ -78,7 +79,10 @@ class RestoreForm(BaseOptionsForm):
             "tls": bool(self.data.get("tls")) if "tls_shown" in self.data else None,
             "new_cas": "new_cas" in self.data,
         }
-        return RestoreSettings.from_values({**values, "options": options, **tls})
+        kept = {"raise_revision": False} if KEEP_REVISION in self.data else {}
+        return RestoreSettings.from_values(
+            {**values, "options": options, **tls, **kept}
+        )
 
     @property
     def has_option_errors(self) -> bool:
@@ -166,6 +170,8 @@ def form_context(
         "version": default.version,
         "reachability": found.plan.reachability if found.plan else "",
         "tls": _tls_choices(data, row),
+        "keeps_revision": KEEP_REVISION
+        in (data if _was_sent(request) else request.GET),
         "has_users": row.manifest["authentication"],
         "has_hosts": bool(default.hosts),
         "notes": [(p.code, translate(p.text)) for p in notes],

@@ -1,5 +1,7 @@
 """The link to retry a restore that could not raise the revision."""
 
+from urllib.parse import urlencode
+
 from django.urls import reverse
 
 from clusters.models import Operation, Snapshot
@@ -8,22 +10,28 @@ from clusters.queries import OperationProgress
 
 
 def keep_revision_url(operation: OperationProgress) -> str:
-    """Return the confirmation page's URL, with "Raise the revision" cleared.
+    """Return the URL of the request's form, set to keep the revision.
 
     It is empty for a migration, which always raises the revision.
     """
     request = Operation.objects.values_list("request", flat=True).get(pk=operation.id)
     if "migration" in request:
         return ""
+    is_new = operation.kind == OperationKind.CREATE
+    query: dict[str, object] = {"goal": "copy"} if is_new else {}
     if operation.kind == OperationKind.RECOVER:
         page = reverse("cluster_recover", args=[operation.cluster])
     elif request.get("undo"):
         page = reverse("undo_restore", args=[operation.cluster])
+    elif clone := request.get("clone"):
+        page = reverse("cluster_clone", args=[clone["source"]])
     elif point := request.get("point"):
-        page = reverse("cluster_restore", args=[operation.cluster])
+        stored = Snapshot.objects.filter(key=point["snapshot"]).first()
+        name = stored.cluster_name if stored and is_new else operation.cluster
+        page = reverse("cluster_restore", args=[name])
         source = Snapshot.id_of(point["snapshot"]) if point["snapshot"] else ""
-        query = f"revision={point['revision']}&history={source}"
-        return f"{page}?{query}&keep_revision=1#id_confirm"
+        query |= {"revision": point["revision"], "history": source}
     else:
         page = reverse("snapshot_restore", args=[Snapshot.id_of(request["snapshot"])])
-    return f"{page}?keep_revision=1#id_confirm"
+    field = "id_name" if is_new else "id_confirm"
+    return f"{page}?{urlencode(query | {'keep_revision': 1})}#{field}"

@@ -77,11 +77,24 @@ def test_latest_is_restored_once_for_an_idempotency_key(newer, world, finish):
     assert restore_point_as_new(actor, "a", latest, "b") == first
 
 
+def test_a_name_alone_gives_a_new_cluster_the_newest_data(newer, admin_client, manage):
+    latest = admin_client.post(
+        f"{URL}?dry_run=true", {"name": "b", "at": "latest"}, "application/json"
+    ).json()
+    named = admin_client.post(f"{URL}?dry_run=true", {"name": "b"}, "application/json")
+    printed = manage("restore_cluster", "a", "--as", "b", "--dry-run", "--json").json()
+    assert named.json() == latest
+    assert (printed["revision"], printed["source"]) == (newer, latest["source"])
+    assert (printed["name"], printed["size"]) == ("b", 3)
+    assert manage("restore_cluster", "a", "--as", "b", "--at", "").code == 2
+
+
 def test_bad_requests_and_dry_runs_change_nothing(newer, admin_client, manage):
     count, latest = Operation.objects.count(), {"at": "latest"}
     for body in (
         latest,
-        {"name": "b"},
+        {"in_place": True, "confirm": "a"},
+        {"prefix": "a"},
         latest | {"name": "b", "in_place": True},
         latest | {"name": "A B"},
         latest | {"name": "b", "revision": 2},

@@ -7,6 +7,7 @@ import pytest
 from django.db.models import F
 
 from clusters import actions, queries
+from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import BackendError, ConflictError, SpecError
 from clusters.core.health.watermark import RevisionWatermark
@@ -76,19 +77,34 @@ def test_each_restore_continues_above_all_earlier_ones(taken, succeed, bumps):
     assert bumps == [MARGIN + 3] * 3 + [0] * 3 + [2 * MARGIN + 3] * 3
 
 
-def test_only_the_successor_of_a_deleted_cluster_gets_a_bump(
+def test_a_copy_continues_above_its_source_and_earlier_copies(taken, succeed, bumps):
+    kept = RestoreSettings(raise_revision=False)
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "kept", settings=kept))
+    succeed(actions.clone_cluster(ACTOR, "a", "clone"))
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "copy"))
+    assert bumps == [0] * 3 + [MARGIN] * 3 + [2 * MARGIN + 3] * 3
+
+
+def test_a_copy_continues_above_a_revision_that_no_snapshot_has(taken, succeed, bumps):
+    reached = RevisionWatermark(revision=taken.revision + 5 * MARGIN)
+    rows = Observation.objects.filter(cluster__name="a")
+    rows.update(facts=rows.get().facts | reached.as_facts())
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "copy"))
+    assert bumps == [6 * MARGIN] * 3
+
+
+def test_each_successor_of_a_deleted_cluster_continues_above_the_last(
     taken, succeed, delete, bumps
 ):
-    succeed(actions.restore_as_new(ACTOR, taken.pk, "copy"))
     succeed(restore(taken))
     succeed(delete())
     succeed(actions.restore_as_new(ACTOR, taken.pk, "a"))
-    assert bumps == [0] * 3 + [MARGIN + 3] * 3 + [2 * MARGIN + 3] * 3
+    assert bumps == [MARGIN + 3] * 3 + [2 * MARGIN + 3] * 3
     succeed(delete())
     succeed(actions.restore_as_new(ACTOR, taken.pk, "b"))
     succeed(delete("b"))
     succeed(actions.restore_as_new(ACTOR, taken.pk, "a"))
-    assert bumps[9:] == [3 * MARGIN + 3] * 3 + [4 * MARGIN + 3] * 3
+    assert bumps[6:] == [3 * MARGIN + 3] * 3 + [4 * MARGIN + 3] * 3
 
 
 def test_a_new_panel_continues_above_a_restore_without_a_snapshot(

@@ -206,6 +206,18 @@ def test_an_old_etcdutl_is_reported_before_anything_stops_or_replaced(tmp_path):
         assert (done["state"], done["code"]) == ("rejected", "cannot_raise_revision")
         assert find_member_processes(driven.panel, "old") == running
 
+        copy = {
+            "name": "copy",
+            "accept": ["release_corrupting", "size_one"],
+            **ports(1),
+        }
+        done = attempt(driven, "/clusters/old/clone/", **copy)
+        assert done["code"] == "cannot_raise_revision"
+        assert driven.ask("GET", "/clusters/copy/")[0] == 404
+        kept = copy | {"raise_revision": False}
+        submit_and_wait(driven, "POST", "/clusters/old/clone/", kept)
+        assert put(*endpoints(driven, "copy"), "other") == 3
+
         restore(driven, "old", empty, raise_revision=False)
         assert put(only, "other") == 2
 

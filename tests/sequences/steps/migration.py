@@ -122,7 +122,11 @@ def copy_late_writes(world: World, _: str) -> None:
         return
     world.request("GET", path).require_success()
     body = {"revision": world.outcome.answer["revision"]}
-    world.request("POST", path, body).require_success()
+    outcome = world.request("POST", path, body)
+    if world.rest.get(world.path("migration/"))["skipped_writes"]:
+        outcome.require_code("keys_skipped")
+    else:
+        outcome.require_success()
     found, late = world.read_values(), dict(world.migration.late)
     for first, second in world.migration.contested:
         # A skipped transaction may stay so after the target has lost its own write.
@@ -157,7 +161,7 @@ def reset_source(world: World, _: str) -> None:
     rest.run("POST", _path(world, "snapshots/")).require_success()
     source.snapshot_after_reset = list_own(world, source.name)[0]["id"]
     restore = ("restore-cluster", source.name, "--as", "never", "--dry-run")
-    rest.run_command(*restore).require_code("snapshot_after_reset")
+    rest.run_command(*restore).require_code("several_histories")
 
 
 def accept_reset(world: World, _: str) -> None:
