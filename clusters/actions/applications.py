@@ -11,9 +11,9 @@ from clusters.actions.authentication import (
 )
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
+from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import Actor
 from clusters.actions.tls.client_certificates import require_issuer, sign_certificate
-from clusters.core.auth.access_warnings import not_enforced_warning
 from clusters.core.auth.applications import (
     ApplicationRequest,
     Login,
@@ -23,12 +23,12 @@ from clusters.core.auth.applications import (
 from clusters.core.auth.change import AuthChange, ChangeKind
 from clusters.core.errors import SpecError
 from clusters.models.guards.external_rules import require_managed
-from clusters.queries.advisory import report_advisory
 from clusters.queries.applications import (
     AddedApplication,
     find_application_example,
     issues_certificates,
 )
+from clusters.queries.authentication import is_auth_enabled
 from clusters.queries.clusters.connection_examples import Example, find_example
 from clusters.queries.clusters.detail import ClusterPage
 from clusters.queries.tls.client_certificates import trusted_generations
@@ -48,6 +48,9 @@ def add_application(
     actor: Actor, name: str, request: ApplicationRequest
 ) -> AddedApplication:
     """Return the only copy of the application's secrets.
+
+    If authentication is off, it is turned on where that can lock out no client.
+    Elsewhere, the warning `prefix_not_enforced` must be accepted.
 
     Repeating an interrupted request completes it. Once the user exists, that needs the
     warning `application_exists` accepted.
@@ -71,17 +74,19 @@ def add_application(
         grant=(application.permission,),
         accept=request.accept,
     )
+    was_enforced = is_auth_enabled(name)
     state = change_auth(actor, name, change)
+    if turned_on := state.enabled and not was_enforced:
+        refresh_observation(name)  # for the status on the next page
     certificate = None
     if has_tls:
         certificate = sign_certificate(
             actor, name, application.name, for_gateway=has_password, days=request.days
         )
-    if not state.enabled:
-        report_advisory([not_enforced_warning(name, application.prefix)])
     return AddedApplication(
         application=application,
         is_enforced=state.enabled,
+        enabled_authentication=turned_on,
         password=password,
         certificate=certificate,
     )

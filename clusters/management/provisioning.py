@@ -31,6 +31,10 @@ class ProvisioningCommand(OperationStartCommand):
         for line in (*finish_lines(page), *member_table(page.members)):
             self.print_line(line)
         self.print_line(member_list_for_terminal(page, self.terminal.search_path()))
+        if progress.kind == OperationKind.CREATE and not page.is_store:
+            self.print_line()
+            self.print_line(_("Next, get credentials for your application:"))
+            self.print_line(f"etcdpanel application add {page.name} app")
 
     def extra_json(self, progress: OperationProgress) -> dict[str, Any]:
         if not progress.cluster_exists:

@@ -86,8 +86,8 @@ class AuthEvent(models.Model):
 def known_clients(cluster: Cluster) -> Clients:
     """Return the cluster's valid client certificates and the panel's own user."""
     tls = TlsState.from_json(cluster.tls)
-    valid = ClientCertificate.objects.filter(
-        authority__cluster=cluster,
+    issued = ClientCertificate.objects.filter(authority__cluster=cluster)
+    valid = issued.filter(
         authority__generation__in=tls.trusted,
         revoked_at=None,
         expires_at__gt=timezone.now(),
@@ -103,7 +103,9 @@ def known_clients(cluster: Cluster) -> Clients:
         cluster=cluster.name,
         names=tuple(name for name, for_gateway in rows if not for_gateway),
         gateway_names=tuple(name for name, for_gateway in rows if for_gateway),
+        had_certificates=bool(rows) or issued.exists(),
         has_supplied_ca=supplied.exists(),
+        is_adopted=bool(cluster.adopted),
         panel_user=login.user if login else "",
     )
 

@@ -3,11 +3,12 @@
 from dataclasses import dataclass, field, replace
 
 from clusters.core.auth.applications import Application, Login, find_application
+from clusters.core.auth.enforcement import find_sign_of_clients, not_enforced_warning
 from clusters.core.auth.state import AuthState
-from clusters.core.errors import field_error
+from clusters.core.errors import Problem, field_error
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import issuing_generation
-from clusters.queries.authentication import is_auth_enabled
+from clusters.queries.authentication import cluster_clients, is_auth_enabled
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.connection_examples import Example, find_example
 from clusters.queries.clusters.credential_examples import application_examples
@@ -28,6 +29,7 @@ class AddedApplication:
 
     application: Application
     is_enforced: bool
+    enabled_authentication: bool
     password: str | None = field(repr=False)
     certificate: IssuedCertificate | None
 
@@ -145,6 +147,14 @@ def issues_certificates(cluster_name: str) -> bool:
     """Return whether all members have TLS, so that applications get certificates."""
     cluster = find_cluster(cluster_name)
     return issuing_generation(cluster.to_spec(cluster.members.all())) is not None
+
+
+def expect_not_enforced(cluster_name: str) -> tuple[Problem, ...]:
+    """Return the warning for a new application, if it is known without asking etcd."""
+    if is_auth_enabled(cluster_name):
+        return ()
+    sign = find_sign_of_clients(cluster_clients(cluster_name), has_keys=False)
+    return (not_enforced_warning(cluster_name, sign),) if sign else ()
 
 
 def describe_enabling(cluster_name: str) -> str:

@@ -70,9 +70,8 @@ def test_a_name_revokes_a_certificate_only_if_it_is_unambiguous(manage):
     assert manage("revoke_certificate", "a", "other").code == 2
 
 
-def test_show_cluster_prints_a_command_with_the_files(manage):
+def test_show_cluster_prints_a_command_that_needs_no_files(manage):
     shown = manage("show_cluster", "a").out
 
-    assert "certificate issue a app" in shown
-    assert "--cert=client.crt" in shown
+    assert "etcdpanel etcdctl a member list" in shown
     assert "http://" not in shown

@@ -15,10 +15,11 @@ from clusters.core.errors import SpecError
 from clusters.core.text import say
 from clusters.core.tls.temporary_certificates import (
     DEFAULT_MINUTES,
+    LOCAL_NAME,
     default_common_name,
     validate_temporary_request,
 )
-from clusters.models import AuthObservation, Cluster
+from clusters.queries.authentication import last_known_auth
 from clusters.queries.texts import translate
 
 
@@ -43,7 +44,7 @@ class TemporaryCertificate:
 def issue_temporary_certificate(
     actor: Actor, cluster_name: str, *, name: str = "", minutes: int = DEFAULT_MINUTES
 ) -> TemporaryCertificate:
-    """Sign a certificate for `name`, by default the etcd user named after the actor.
+    """Sign a certificate for `name`, by default the actor's etcd user.
 
     Only the audit log records it, so it is not listed and raises no expiry alert.
     """
@@ -51,7 +52,8 @@ def issue_temporary_certificate(
     from clusters.pki.inspection import describe
 
     cluster = find_cluster(cluster_name)
-    name = name or default_common_name(actor.user.get_username() if actor.user else "")
+    state, _seen_at = last_known_auth(cluster_name) or (AuthState(), None)
+    name = name or _choose_user(actor, state)
     if problems := tuple(validate_temporary_request(name, minutes)):
         raise SpecError(problems)
     subject, lifetime = Subject(common_name=name), timedelta(minutes=minutes)
@@ -65,13 +67,18 @@ def issue_temporary_certificate(
         expires_at=leaf.not_after,
         certificate=pair.certificate,
         key=pair.key,
-        note=_describe_missing_access(cluster, name),
+        note=_describe_missing_access(state, name),
     )
 
 
-def _describe_missing_access(cluster: Cluster, name: str) -> str:
-    known = AuthObservation.objects.filter(cluster=cluster).first()
-    state = AuthState.from_json(known.state) if known else AuthState()
+def _choose_user(actor: Actor, state: AuthState) -> str:
+    """Return the user named after the actor, or the shared one in its absence."""
+    own = default_common_name(actor.user.get_username() if actor.user else "")
+    is_shared = state.enabled and own not in state.users and LOCAL_NAME in state.users
+    return LOCAL_NAME if is_shared else own
+
+
+def _describe_missing_access(state: AuthState, name: str) -> str:
     if not state.enabled or state.has_access(name):
         return ""
     text = say(

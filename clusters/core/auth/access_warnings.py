@@ -47,17 +47,6 @@ def certificate_warnings(
         yield advisory_warning("certificate_without_access", text)
 
 
-def not_enforced_warning(cluster: str, prefix: str) -> Problem:
-    text = say(
-        "Authentication is off, so the prefix {prefix} is not enforced yet: every "
-        "client can read and write every key. To enforce it, enable authentication "
-        "({enable}).",
-        prefix=prefix,
-        enable=f"etcdpanel auth enable {cluster}",
-    )
-    return advisory_warning("prefix_not_enforced", text)
-
-
 def _user_warnings(
     change: AuthChange, clients: Clients, after: AuthState
 ) -> Iterator[Problem]:

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from clusters.core.auth.change import MAX_KEY_BYTES
+from clusters.core.auth.clients import warning
 from clusters.core.auth.permissions import (
     Access,
     KeyRange,
@@ -114,6 +115,15 @@ def choose_example_key(user: str, state: AuthState) -> str:
     """Return a key under a prefix that the user may read and write, or else hello."""
     writable = filter(_is_writable_prefix, state.permissions_of(user))
     return _key_under(next((each.keys.key.decode() for each in writable), ""))
+
+
+def renewal_warnings(*, has_tls: bool) -> Iterator[Problem]:
+    """Yield the warnings about new credentials, before their kind is chosen."""
+    text = say("A new password replaces the present one, which then stops working.")
+    yield warning("application_exists", text)
+    if has_tls:
+        text = say("Earlier certificates stay valid until you revoke them.")
+        yield warning("earlier_certificates", text)
 
 
 def is_open_ended(prefix: str) -> bool:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from clusters.core.auth.state import ROOT, AuthState
 from clusters.core.errors import Problem
 from clusters.core.text import Text, say
+from clusters.core.tls.temporary_certificates import LOCAL_NAME
 from clusters.core.tls_state import TlsMode
 
 _MAX_LISTED = 20
@@ -16,14 +17,17 @@ class Clients:
     """How a cluster's clients connect.
 
     `names` and `gateway_names` are those of its valid certificates with and without a
-    common name. `panel_user` is the user of the panel's stored credentials, if any.
+    common name. `had_certificates` includes revoked and expired ones, whose connections
+    may still be open. `panel_user` is the user of the panel's stored credentials.
     """
 
     tls: TlsMode
     cluster: str = ""
     names: tuple[str, ...] = ()
     gateway_names: tuple[str, ...] = ()
+    had_certificates: bool = False
     has_supplied_ca: bool = False
+    is_adopted: bool = False
     panel_user: str = ""
 
     def without_access(self, state: AuthState) -> tuple[str, ...]:
@@ -32,7 +36,8 @@ class Clients:
 
     def may_use_passwords(self, state: AuthState) -> bool:
         """Return False if each user has a certificate, and each certificate a user."""
-        without_certificate = state.users.keys() - {ROOT, self.panel_user, *self.names}
+        own = {ROOT, LOCAL_NAME, self.panel_user}
+        without_certificate = state.users.keys() - {*own, *self.names}
         return bool(
             self.tls != TlsMode.ON
             or self.has_supplied_ca

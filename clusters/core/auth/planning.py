@@ -4,7 +4,7 @@ Only missing calls are planned, so repeating an interrupted change completes it.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from clusters.core.auth.access_warnings import access_warnings
 from clusters.core.auth.calls import AuthCall, Method, predict
@@ -19,6 +19,7 @@ from clusters.core.auth.clients import (
     warning,
 )
 from clusters.core.auth.descriptions import describe_keys
+from clusters.core.auth.enforcement import find_sign_of_clients, not_enforced_warning
 from clusters.core.auth.permissions import FULL_ACCESS
 from clusters.core.auth.state import ALL_KEYS_ROLE, ROOT, AuthState
 from clusters.core.errors import (
@@ -31,6 +32,8 @@ from clusters.core.errors import (
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.text import Text, say
+from clusters.core.tls.temporary_certificates import LOCAL_NAME
+from clusters.core.tls_state import TlsMode
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,11 +41,17 @@ class PlanningContext:
     """What a change is planned against.
 
     `panel_login` is the user to create for the panel when enabling without TLS.
+    `has_keys` is false only if etcd has just reported that there are none.
     """
 
     state: AuthState
     clients: Clients
     panel_login: EtcdLogin | None = None
+    has_keys: bool = True
+
+    @property
+    def sign_of_clients(self) -> Text | None:
+        return find_sign_of_clients(self.clients, has_keys=self.has_keys)
 
 
 def plan_calls(change: AuthChange, now: PlanningContext) -> tuple[AuthCall, ...]:
@@ -54,12 +63,28 @@ def plan_calls(change: AuthChange, now: PlanningContext) -> tuple[AuthCall, ...]
     return calls
 
 
+def plan_first_enabling(
+    now: PlanningContext, root_password: str | None = None
+) -> tuple[AuthCall, ...]:
+    """Return the calls that enable authentication before the cluster has any client.
+
+    With TLS, `etcdpanel etcdctl` gets a user, so that it keeps its access.
+    """
+    change = AuthChange(kind=ChangeKind.ENABLE, password=root_password)
+    if not (calls := tuple(_enable(change, now))) or now.clients.tls != TlsMode.ON:
+        return calls
+    if now.state.users.get(LOCAL_NAME):  # it keeps the roles that it was given
+        return calls
+    *before, enable = calls
+    return (*before, *_recreate_user(now.state, LOCAL_NAME, ""), enable)
+
+
 def _warnings(
     change: AuthChange, now: PlanningContext, after: AuthState
 ) -> Iterator[Problem]:
     before, clients = now.state, now.clients
-    if change.kind == ChangeKind.ADD_APPLICATION and change.name in before.users:
-        yield _application_exists_warning(change, before)
+    if change.kind == ChangeKind.ADD_APPLICATION:
+        yield from _application_warnings(change, now)
     yield from access_warnings(change, clients, after)
     if after.enabled and not before.enabled:
         yield from enabling_warnings(clients, after)
@@ -206,7 +231,18 @@ def _remove_role(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]
 
 
 def _add_application(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
-    """Complete the role and the user, unless that would give anyone else more."""
+    """Complete the role and the user, unless that would give anyone else more.
+
+    Authentication comes first, right after the keys were counted.
+    """
+    if not now.state.enabled and now.sign_of_clients is None:
+        if change.name == LOCAL_NAME:
+            text = say(
+                "The name {name} is reserved for the panel's own user.", name=LOCAL_NAME
+            )
+            raise field_error("name", "name_reserved", text)
+        yield from (enabling := plan_first_enabling(now))
+        now = replace(now, state=predict(now.state, *enabling))
     name, state = change.name, now.state
     _require_application_name(change, now)
     if name not in state.roles:
@@ -247,6 +283,15 @@ def _require_application_name(change: AuthChange, now: PlanningContext) -> None:
             remove=f"etcdpanel etcd-role remove {now.clients.cluster} {name}",
         )
         raise field_error("name", "role_exists", text)
+
+
+def _application_warnings(
+    change: AuthChange, now: PlanningContext
+) -> Iterator[Problem]:
+    if change.name in now.state.users:
+        yield _application_exists_warning(change, now.state)
+    if not now.state.enabled and (sign := now.sign_of_clients):
+        yield not_enforced_warning(now.clients.cluster, sign)
 
 
 def _application_exists_warning(change: AuthChange, state: AuthState) -> Problem:

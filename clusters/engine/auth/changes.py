@@ -34,27 +34,35 @@ def answer(request: WorkerRequest) -> AuthState:
     cluster = request.target
     password = request.login.password if request.sealed_login else None
     change = AuthChange.from_json(request.change, password)
-    store = _open_store(cluster)
+    connection, member = connect_to_serving_member(cluster.to_spec(), as_panel=True)
+    store = connection.auth_store(member)
     state = _observe(cluster, store)
     if change.kind == ChangeKind.READ:
         return state
     needs_login = change.kind == ChangeKind.ENABLE and not state.enabled
     # Until TLS is fully on, enabling it can be undone, and the certificate with it.
     has_tls = TlsState.from_json(cluster.tls).mode == TlsMode.ON
-    login = _panel_login(cluster) if needs_login and not has_tls else None
-    calls = plan_calls(change, PlanningContext(state, known_clients(cluster), login))
+    login = panel_login(cluster) if needs_login and not has_tls else None
+    has_keys = True
+    if change.kind == ChangeKind.ADD_APPLICATION and has_tls and not state.enabled:
+        # The users were just read through Raft, so this member is up to date.
+        has_keys = connection.snapshots(member).keys(0) > 0
+    now = PlanningContext(state, known_clients(cluster), login, has_keys)
+    calls = plan_calls(change, now)
+    is_enabling = any(call.method == Method.ENABLE for call in calls)
+    kind = ChangeKind.ENABLE if is_enabling else change.kind
     if login is not None:
         # Before any call: whenever this worker dies, the panel has the password.
         with transaction.atomic():
-            _require_current(request, change)
+            _require_current(request, kind)
             rows = Cluster.objects.filter(pk=cluster.pk)
             rows.update(sealed_login=encrypt_login(login))
         store = _open_store(cluster)
     for call in calls:
-        _require_current(request, change)
+        _require_current(request, kind)
         _apply(request, store, call)
         state = predict(state, call)
-        _store_state(cluster, state)
+        store_state(cluster, state)
         _verify_password(store, state, call)
     return state
 
@@ -66,11 +74,11 @@ def _open_store(cluster: Cluster) -> AuthStore:
 
 def _observe(cluster: Cluster, store: AuthStore) -> AuthState:
     state = store.read()
-    _store_state(cluster, state)
+    store_state(cluster, state)
     return state
 
 
-def _store_state(cluster: Cluster, state: AuthState) -> None:
+def store_state(cluster: Cluster, state: AuthState) -> None:
     values = {"state": state.as_json(), "seen_at": timezone.now()}
     with transaction.atomic():
         # The lock keeps a delete from removing the cluster in between.
@@ -78,7 +86,7 @@ def _store_state(cluster: Cluster, state: AuthState) -> None:
             AuthObservation.objects.update_or_create(cluster=cluster, defaults=values)
 
 
-def _panel_login(cluster: Cluster) -> EtcdLogin:
+def panel_login(cluster: Cluster) -> EtcdLogin:
     """Return the panel's own user, with the password that earlier snapshots have."""
     try:
         stored = cluster.login
@@ -90,12 +98,12 @@ def _panel_login(cluster: Cluster) -> EtcdLogin:
     return EtcdLogin(user=PANEL_USER, password=password, is_generated=True)
 
 
-def _require_current(request: WorkerRequest, change: AuthChange) -> None:
+def _require_current(request: WorkerRequest, kind: ChangeKind) -> None:
     """Stop if the requester has given up, or an operation such as a restore began."""
     if not request.is_still_running():
         raise unconfirmed_error()
     require_active_panel()
-    if operation := blocking_operation(request.target, change.kind):
+    if operation := blocking_operation(request.target, kind):
         raise ConflictError(
             say(
                 "The change was stopped, because {who} started {kind} of {cluster}.",

@@ -17,11 +17,13 @@ from clusters.core.clients.locations import ClientLocation
 from clusters.core.errors import SpecError
 from clusters.core.quantities import DAY, parse_duration
 from clusters.core.tls.client_certificates import DEFAULT_DAYS
+from clusters.core.tls.snippets.quoting import shell_word
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.certificates import require_absent
 from clusters.management.files import write_files
 from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.queries.applications import (
+    AddedApplication,
     ApplicationView,
     application_view,
     issues_certificates,
@@ -32,6 +34,7 @@ from clusters.queries.clusters.connection_examples import (
     require_location,
 )
 from clusters.queries.clusters.detail import cluster_page
+from clusters.queries.clusters.first_write import first_write_command
 from clusters.queries.tls.client_certificates import IssuedCertificate, bundle_name
 
 
@@ -111,8 +114,10 @@ class Command(PanelCommand):
         if args.json:
             self.print_json(_as_json(view, paths))
         else:
-            self._print_credentials(view, paths)
+            self._print_credentials(added, view, paths)
             self._print_example(args.name, view, language, location)
+            if not language:
+                self._print_first_write(args.name, added, location, folder)
         return ExitCode.DONE
 
     def _write(self, name: str, issued: IssuedCertificate, folder: Path) -> list[Path]:
@@ -128,12 +133,19 @@ class Command(PanelCommand):
             )
             raise
 
-    def _print_credentials(self, view: ApplicationView, paths: list[Path]) -> None:
+    def _print_credentials(
+        self, added: AddedApplication, view: ApplicationView, paths: list[Path]
+    ) -> None:
         self.print_line(
             _("The etcd user %(user)s may read and write the keys under %(prefix)s.")
             % {"user": view.name, "prefix": view.prefix}
         )
+        if added.enabled_authentication:
+            self.print_line(_("Authentication is now on, so it can use no other keys."))
         if view.after_enabling:
+            self.print_line(
+                _("Authentication is off, so the prefix is not enforced yet.")
+            )
             self.print_line(textwrap.fill(view.after_enabling, 80))
         if paths:
             self.print_line()
@@ -157,14 +169,33 @@ class Command(PanelCommand):
         )
         self.print_line()
         self.print_line(_("To print its current examples: %s") % command)
+        if not language:  # the first write is the example
+            return
         self.print_line()
-        if language not in {"", example.key}:
+        if language != example.key:
             self.print_line(
                 _("The requested example does not work with this login. This one does:")
             )
         self.print_line(textwrap.fill(f"{example.title}: {example.help}", 80))
         self.print_line()
         self.print_line(example.text)
+
+    def _print_first_write(
+        self, name: str, added: AddedApplication, location: str, folder: Path | None
+    ) -> None:
+        if not (command := first_write_command(cluster_page(name), added, location)):
+            return
+        if folder:
+            # With ./, cd takes no name for an option, and does not search CDPATH.
+            path = str(folder) if folder.is_absolute() else f"./{folder}"
+            command = f"(cd {shell_word(path)} && {command})"
+        self.print_line()
+        self.print_line(
+            _("Next, run that export line, and write its first key:")
+            if added.password
+            else _("Next, write its first key:")
+        )
+        self.print_line(command)
 
 
 def _as_json(view: ApplicationView, paths: list[Path]) -> dict[str, Any]:

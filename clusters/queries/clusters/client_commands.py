@@ -88,17 +88,15 @@ def member_list_for_terminal(cluster: ClusterPage, search_path: str | None) -> s
     commands = client_commands(cluster)
     if not commands.endpoints:
         return commands.note
+    if commands.has_tls and cluster.is_managed:  # it needs no files
+        command = f"etcdpanel etcdctl {cluster.name} member list -w table"
+        return f"{commands.note}\n{command}"
     command = f"{commands.etcdctl} member list -w table"
     is_elsewhere = cluster.external.via if cluster.external else cluster.loopback_hosts
-    if not is_elsewhere and not shutil.which("etcdctl", path=search_path):
-        command = _bundled_etcdctl() + command.removeprefix("etcdctl")
-    needs_files = say(
-        "Clients need a certificate (etcdpanel certificate issue {name} app). In its "
-        "folder:",
-        name=cluster.name,
-    )
-    files = translate(needs_files) if commands.has_tls and cluster.is_managed else ""
-    return "\n".join(filter(None, (commands.note, files, command)))
+    is_missing = not is_elsewhere and not shutil.which("etcdctl", path=search_path)
+    if is_missing and (bundled := find_bundled_etcdctl()):
+        command = shlex.quote(str(bundled)) + command.removeprefix("etcdctl")
+    return "\n".join(filter(None, (commands.note, command)))
 
 
 def _describe_external(external: ExternalView) -> str:
@@ -124,10 +122,7 @@ def _wants_login(cluster: ClusterPage) -> bool:
     return cluster.verdict.wants_login if enabled is None else bool(enabled)
 
 
-def _bundled_etcdctl() -> str:
-    """Return the quoted path of the bundled etcdctl, or "etcdctl" if it is missing.
-
-    The package installs one, but not on the user's PATH.
-    """
+def find_bundled_etcdctl() -> Path | None:
+    """Return the etcdctl that the package installs, which is not on the user's PATH."""
     bundled = Path(sysconfig.get_path("scripts")) / "etcdctl"
-    return shlex.quote(str(bundled)) if bundled.is_file() else "etcdctl"
+    return bundled if bundled.is_file() else None

@@ -10,10 +10,12 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.core.tls.client_files import format_endpoints
 from clusters.core.tls.snippets import client_snippets
+from clusters.core.tls.snippets.first_write import CLIENT_FOLDER
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import (
     client_commands,
     describe_location,
+    find_bundled_etcdctl,
     main_location,
     snippet_target,
 )
@@ -32,8 +34,6 @@ LOCATION_TITLES: Mapping[ClientLocation, Text] = {
 SERVICES = ("patroni", "kubernetes")
 CLIENTS = ("etcdctl", "curl", "python", "go", "java", "node", *SERVICES)
 _LOGIN_VARIABLES = ("ETCD_USER", "ETCD_PASSWORD")
-# Where a container finds the certificate files.
-_CLIENT_FOLDER = "/client"
 _OTHER_NAMES = {
     "golang": "go",
     "node.js": "node",
@@ -114,14 +114,20 @@ class ConnectionExamples:
         return max((one.languages for one in self.locations), key=len)
 
     @property
+    def bundled_etcdctl(self) -> str:
+        """Return the path of the panel's own etcdctl as a shell word, or ""."""
+        bundled = find_bundled_etcdctl()
+        return shlex.quote(str(bundled)) if bundled else ""
+
+    @property
     def docker_run(self) -> str:
         """Return the command that gives a container what the examples need."""
         tab = self.get(ClientLocation.CONTAINER)
         parts = [f"docker run --network {shlex.quote(tab.access.network)}"]
         if self.has_tls:
             parts += [
-                f'--volume "$PWD":{_CLIENT_FOLDER}',
-                f"--workdir {_CLIENT_FOLDER}",
+                f'--volume "$PWD":{CLIENT_FOLDER}',
+                f"--workdir {CLIENT_FOLDER}",
             ]
         if tab.variables:
             parts.append(" ".join(f"--env {name}" for name in tab.variables))
@@ -133,8 +139,8 @@ class ConnectionExamples:
         tab = self.get(ClientLocation.CONTAINER)
         settings: dict[str, object] = {}
         if self.has_tls:
-            settings["volumes"] = [f".:{_CLIENT_FOLDER}"]
-            settings["working_dir"] = _CLIENT_FOLDER
+            settings["volumes"] = [f".:{CLIENT_FOLDER}"]
+            settings["working_dir"] = CLIENT_FOLDER
         if tab.variables:
             settings["environment"] = tab.variables
         return compose_lines(tab.access.network, **settings)

@@ -10,6 +10,7 @@ from clusters.core.clients.locations import ClientLocation, describe_machine
 from clusters.core.health.status import MemberStatus
 from clusters.core.text import say
 from clusters.core.tls.snippets.quoting import shell_word
+from clusters.core.tls.snippets.shell import key_argument
 from clusters.loopback import is_own_loopback
 from clusters.queries.authentication import last_known_auth
 from clusters.queries.cluster_rows import find_cluster
@@ -89,7 +90,7 @@ def _panel_commands(cluster: str, commands: ClientCommands, key: str, user: str)
     if not setup:
         return _put_and_get(as_user, key)
     # Skip the setup once it is done, since a role or user cannot be added twice.
-    is_done = f"{as_user} put {_key_argument(key)} world >/dev/null 2>&1"
+    is_done = f"{as_user} put {key_argument(key)} world >/dev/null 2>&1"
     steps = " &&\n  ".join(setup)
     return f"{is_done} || {{\n  {steps}\n}} &&\n{_put_and_get(as_user, key)}"
 
@@ -98,11 +99,7 @@ def _login_flag(commands: ClientCommands, user: str) -> str:
     return f" --user={shell_word(user or 'root')}" if commands.wants_login else ""
 
 
-def _key_argument(key: str) -> str:
-    return ("-- " if key.startswith("-") else "") + shell_word(key)
-
-
 def _put_and_get(etcdctl: str, key: str) -> str:
-    word = _key_argument(key)
+    word = key_argument(key)
     # Joined by && so that a password prompt does not read the second line as its input.
     return f"{etcdctl} put {word} world &&\n{etcdctl} get {word}"

@@ -15,12 +15,15 @@ from clusters.actions.applications import add_application
 from clusters.core.auth.applications import (
     Application,
     ApplicationRequest,
+    renewal_warnings,
 )
+from clusters.core.auth.enforcement import NOT_ENFORCED
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.queries.applications import (
     AddedApplication,
     describe_enabling,
     existing_application,
+    expect_not_enforced,
     find_missing_certificate,
     issues_certificates,
 )
@@ -28,7 +31,9 @@ from clusters.queries.authentication import is_auth_enabled
 from clusters.queries.clusters.client_bundle import client_bundle
 from clusters.queries.clusters.credential_examples import application_examples
 from clusters.queries.clusters.detail import cluster_page
+from clusters.queries.clusters.first_write import paste_blocks
 from clusters.queries.message_times import marking_times
+from clusters.queries.texts import translate
 from clusters.queries.tls.client_certificates import bundle_name
 from clusters.web.auth.state import load_state
 from clusters.web.clusters.certificates import zip_files
@@ -63,7 +68,11 @@ def add(request: HttpRequest, name: str) -> HttpResponse:
     except (SpecError, ConflictError) as error:
         return _render_form(request, name, error)
     context = _examples_context(name, added.application, is_enforced=added.is_enforced)
-    context |= {"added": added, "bundle": _bundle(name, added)}
+    context |= {
+        "added": added,
+        "bundle": _bundle(name, added),
+        "paste_blocks": paste_blocks(cluster_page(name), added),
+    }
     response = render(request, "clusters/auth/application.html", context)
     response["Content-Location"] = application_url(name, added.application.name)
     return response
@@ -91,13 +100,21 @@ def _render_form(
     request: HttpRequest, name: str, error: PanelError | None = None
 ) -> HttpResponse:
     entered = request.POST if request.method == "POST" else request.GET
-    context = refusal_context(error) | {
+    is_renewal, accepted = "renew" in request.GET, accepted_codes(request)
+    expected, has_tls = expect_not_enforced(name), issues_certificates(name)
+    if is_renewal:
+        expected = (*renewal_warnings(has_tls=has_tls), *expected)
+    context = refusal_context(error, expected) | {
         "name": name,
         "entered": entered,
-        "accepted": accepted_codes(request),
-        "has_tls": issues_certificates(name),
-        "is_enforced": is_auth_enabled(name),
+        "is_renewal": is_renewal,
+        "accepted": accepted,
+        "expected": {p.code: translate(p.text) for p in expected},
+        "accepts_expected": all(p.code in accepted for p in expected),
+        "has_tls": has_tls,
     }
+    is_refused = NOT_ENFORCED in {*context["expected"], *context["warnings"], *accepted}
+    context["may_enable"] = not (is_refused or is_auth_enabled(name))
     status = error_status(error) if error else 200
     return render(request, "clusters/auth/application_add.html", context, status=status)
 

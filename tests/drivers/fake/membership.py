@@ -99,8 +99,8 @@ class MembershipLayer(DiscoveryLayer):
         return {"hash_kv": known, "compact_revision": data.compacted}
 
     def member_keys(self, revision: int, endpoint: str) -> int:
-        self._known(endpoint)
-        return revision - 1
+        latest = self._known(endpoint).revision
+        return (revision or latest) - 1
 
     def member_copy(self, endpoint: str) -> str:
         return dump_snapshot(self._known(endpoint))

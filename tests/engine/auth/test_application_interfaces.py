@@ -28,6 +28,7 @@ from tests.web.conftest import Visitor
 
 BASE = "/clusters/a/"
 ADD = f"{BASE}auth/add-application/"
+NOT_ENFORCED = "prefix_not_enforced"
 PASSWORD = re.compile(r"export ETCD_PASSWORD=(\w+)")
 
 
@@ -47,9 +48,10 @@ def boxes(page):
 
 
 def test_the_page_shows_the_password_once_and_offers_to_enable(cluster, operator):
-    assert "not enforced yet" in operator.get(ADD).root.id("not-enforced").text
+    assert boxes(operator.get(ADD)) == [NOT_ENFORCED]
+    assert operator.post(ADD, name="app", prefix="").status == 422
 
-    page = operator.post(ADD, name="app", prefix="")
+    page = operator.post(ADD, name="app", prefix="", accept=NOT_ENFORCED)
 
     password = PASSWORD.search(page.text)[1]
     assert logs_in("app", password)
@@ -84,11 +86,12 @@ def test_the_page_holds_the_zip_of_a_certificate(create, finish, operator):
 
 
 def test_the_page_asks_before_it_adds_a_wide_prefix(cluster, operator):
+    enable()
     page = operator.post(ADD, name="app", prefix="/app")
 
     assert (page.status, boxes(page)) == (422, ["prefix_wide"])
     assert "keys such as /app2/x" in page.text
-    assert not read_auth(ACTOR, "a").roles
+    assert "app" not in read_auth(ACTOR, "a").roles
     assert (
         operator.post(ADD, name="app", prefix="/app", accept=boxes(page)).status == 200
     )
@@ -104,22 +107,16 @@ def test_the_form_for_a_user_offers_the_roles_and_warns(cluster, operator):
 
     page = operator.post(path, fields)
 
-    assert (page.status, boxes(page)) == (422, ["user_without_access"])
-    assert page.root.one("div", role="alert").one("a")["href"].startswith(ADD)
-    assert operator.post(path, fields, accept=boxes(page)).status == 302
+    assert "has no role with permissions" in operator.get(page.redirect_url).text
 
 
-def test_the_form_for_a_certificate_warns(create, finish, operator):
+def test_the_form_issues_a_certificate_without_a_user(create, finish, operator):
     finish(create(tls=True))
     enable()
     path = f"{BASE}certificates/new/"
 
-    page = operator.post(path, name="job")
+    operator.client.post(path, {"name": "job"})
 
-    assert (page.status, boxes(page)) == (422, ["certificate_without_access"])
-    assert page.root.one("div", role="alert").one("a")["href"].startswith(ADD)
-    assert not ClientCertificate.objects.exists()
-    operator.client.post(path, {"name": "job", "accept": boxes(page)})
     assert ClientCertificate.objects.get().name == "job"
 
 
@@ -135,19 +132,70 @@ def test_rest_returns_the_secrets_and_examples(create, finish, api):  # noqa: F8
     assert logs_in("patroni", added["password"])
     assert "PRIVATE KEY" in added["certificate"]["key"]
     assert {each["language"] for each in added["examples"]} == {"curl", "patroni"}
-    assert [each["code"] for each in added["warnings"]] == ["prefix_not_enforced"]
+    assert added["is_enforced"]
     repeated = api.post("/clusters/a/applications/", body).json()
     assert repeated["errors"]["accept"][0]["code"] == "application_exists"
     empty = api.post("/clusters/a/applications/", {"name": "b", "prefix": ""}).json()
     assert empty["errors"]["prefix"][0]["code"] == "required"
 
 
+def test_rest_refuses_a_prefix_that_is_not_enforced(cluster, api):  # noqa: F811
+    path, body = "/clusters/a/applications/", {"name": "app"}
+
+    assert api.post(path, body).json()["errors"]["accept"][0]["code"] == NOT_ENFORCED
+    assert not api.post(path, body | {"accept": [NOT_ENFORCED]}).json()["is_enforced"]
+
+
+def test_the_result_of_a_create_leads_to_the_first_write(create, finish, operator):
+    operation = finish(create(tls=True))
+    form = operator.get(f"/operations/{operation.id}/").root.id("first-application")
+
+    page = operator.post(form["action"], name=form.one("input", name="name")["value"])
+
+    assert "Authentication is now on" in page.text
+    for location in ("machine", "container"):
+        block = page.root.id(f"first-write-{location}").text
+        assert "PRIVATE KEY" in block
+        assert block.endswith("put /app/hello world")
+    assert "PRIVATE KEY" not in application_page(operator).html
+
+
+def test_new_credentials_have_their_own_form(create, finish, operator):
+    finish(create(tls=True))
+    add()
+    path = (
+        application_page(operator).root.id("application-credentials").one("a")["href"]
+    )
+
+    form = operator.get(path)
+
+    assert form.root.one("h1").text == "Get new credentials for app"
+    done = operator.post(path, name="app", prefix="/app/", accept=boxes(form))
+    assert (done.status, ClientCertificate.objects.count()) == (200, 2)
+
+
+def test_the_command_ends_with_the_first_write(form, command):
+    form(tls=True)
+
+    done = command("app", "--to=-my files")
+
+    assert "Authentication is now on" in done.out
+    assert "(cd './-my files' && " in done.out
+    assert done.out.endswith("put /app/hello world)\n")
+
+
 def test_the_command_prints_the_password_and_an_example(cluster, command):
-    done = command("app", "--prefix=/shop/", "--language=Go")
+    refused = command("app").err
+    assert "etcdpanel auth enable a" in refused
+    assert f"--accept {NOT_ENFORCED}" in refused
+
+    done = command(
+        "app", "--prefix=/shop/", "--language=Go", f"--accept={NOT_ENFORCED}"
+    )
 
     assert logs_in("app", PASSWORD.search(done.out)[1])
     assert '"/shop/hello"' in done.out
-    assert "etcdpanel auth enable a" in done.err
+    assert "not enforced yet" in done.out
     assert "--accept application_exists" in command("app", "--prefix=/shop/").err
 
 

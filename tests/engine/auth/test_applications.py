@@ -24,8 +24,10 @@ AGAIN = ("application_exists",)
 PREFIX = (build_permission("/app/", prefix=True),)
 
 
-def add(name="app", prefix=None, **fields):
-    request = ApplicationRequest(name=name, prefix=prefix, **fields)
+def add(name="app", prefix=None, *, accept=(), prepares=True, **fields):
+    """Add an application; if it `prepares` clients, also without authentication."""
+    accept = (*accept, "prefix_not_enforced") if prepares else accept
+    request = ApplicationRequest(name=name, prefix=prefix, accept=accept, **fields)
     return add_application(ACTOR, "a", request)
 
 
@@ -110,26 +112,23 @@ def test_bad_input_changes_nothing(cluster):
 )
 def test_the_example_key_is_under_the_prefix(cluster, prefix, key, warnings):
     enable()
-    with collect_advisory() as found:
-        added = add("app", prefix)
+    if warnings:
+        assert [refusal("app", prefix)] == warnings
+
+    added = add("app", prefix, accept=warnings)
 
     (granted,) = read_auth(ACTOR, "a").roles["app"]
     assert added.application.example_key == key
     assert key.encode().startswith(granted.keys.key)
-    assert [warning.code for warning in found] == warnings
 
 
 def test_it_warns_about_keys_that_another_role_has(cluster):
     enable()
     add("app2")
 
-    assert warnings_of(add, "app") == []
-    assert warnings_of(add, "inner", "/app/inner/") == ["prefix_shared"]
-    assert warnings_of(add, "outer", "/app") == ["prefix_wide", "prefix_shared"]
-
-
-def test_it_says_if_the_prefix_is_not_enforced(cluster):
-    assert warnings_of(add) == ["prefix_not_enforced"]
+    add("app")
+    assert refusal("inner", "/app/inner/") == "prefix_shared"
+    assert refusal("outer", "/app", accept=["prefix_wide"]) == "prefix_shared"
 
 
 def test_a_repeat_replaces_the_password_only_if_accepted(cluster):
@@ -148,7 +147,8 @@ def test_a_repeat_for_a_certificate_does_not_interrupt_the_user(form, monkeypatc
     monkeypatch.delattr(FakeAuthStore, "apply")
 
     assert refusal() == "application_exists"
-    assert "earlier_certificates" in warnings_of(add, accept=AGAIN)
+    assert refusal(accept=AGAIN) == "earlier_certificates"
+    add(accept=(*AGAIN, "earlier_certificates"))
     assert ClientCertificate.objects.filter(revoked_at=None).count() == 2
 
 
@@ -227,4 +227,4 @@ def test_a_certificate_that_could_do_nothing_is_issued_with_a_warning(form):
     )
     add()
     assert issued("app") == issued("curl", for_gateway=True) == []
-    assert "earlier_certificates" in warnings_of(add, "job")
+    assert refusal("job") == "earlier_certificates"

@@ -21,7 +21,7 @@ from clusters.core.tls.snippets.quoting import shell_word, string_literal
 from clusters.core.tls.snippets.target import VALUE, Snippet, Target
 
 _BREAK = " \\\n  "
-_INSTALL_ETCDCTL = say(
+INSTALL_ETCDCTL = say(
     "etcdctl is part of each etcd release, and of the packages etcd-client (Debian, "
     "Ubuntu) and etcd (Homebrew)."
 )
@@ -33,20 +33,31 @@ _JQ_FILTER = """'(fromjson? | if .code == 9 then "" else .token end) // halt_err
 
 
 def etcdctl_snippet(target: Target) -> Snippet:
-    parts = [f"etcdctl --endpoints={shell_word(format_endpoints(target.endpoints))}"]
-    if target.has_tls:
-        parts.append(f"--cacert={CA_FILE} --cert={CERTIFICATE_FILE} --key={KEY_FILE}")
+    first, *files = etcdctl_flags(target)
+    parts = [f"etcdctl {first}", *files]
     if target.needs_password:
         user = shell_word(target.user) if target.user else '"$ETCD_USER"'
         # Unlike a flag, the variable is not in the list of processes.
         parts = ['ETCDCTL_PASSWORD="$ETCD_PASSWORD"', *parts, f"--user={user}"]
-    key = ("-- " if target.key.startswith("-") else "") + shell_word(target.key)
+    key = key_argument(target.key)
     calls = (f"put {key} {VALUE}", f"get {key}")
     # Joined by && so that a password prompt does not read the next line as its input.
     text = " &&\n".join(_BREAK.join([*parts, call]) for call in calls)
     login = variables_advice(target) if target.needs_password else NOTHING
-    advice = join_sentences(login, _INSTALL_ETCDCTL)
+    advice = join_sentences(login, INSTALL_ETCDCTL)
     return Snippet(key="etcdctl", title="etcdctl", text=text, help=advice)
+
+
+def etcdctl_flags(target: Target) -> list[str]:
+    """Return the flags for the endpoints and for the files, as a line each."""
+    flags = [f"--endpoints={shell_word(format_endpoints(target.endpoints))}"]
+    if target.has_tls:
+        flags.append(f"--cacert={CA_FILE} --cert={CERTIFICATE_FILE} --key={KEY_FILE}")
+    return flags
+
+
+def key_argument(key: str) -> str:
+    return ("-- " if key.startswith("-") else "") + shell_word(key)
 
 
 def curl_snippet(target: Target) -> Snippet:
