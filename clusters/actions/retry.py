@@ -188,7 +188,7 @@ def _request_again(actor: Actor, kind: OperationKind, old: Operation) -> Operati
         return retry_clone(actor, old)
     if kind == OperationKind.CREATE:
         request = ClusterRequest.from_json(old.request)
-        return create_cluster(actor, request, is_retry=True)
+        return create_cluster(actor, request)
     if old.is_drill and old.cluster:
         destination = old.request["destination"]
         return start_drill(actor, old.cluster_name, destination=destination)

@@ -179,12 +179,14 @@ def create_cluster(
         )
         if host["kind"] == "process" and not IS_PACKAGE:
             say("  To use a current etcd, built with Go: make etcd demo-clean demo")
+    say("  It has no TLS: any program or web page on this machine can reach its keys.")
     body = {
         "name": NAME,
         "size": SIZE,
         "version": version,
         "bootstrap": "static",
         "hosts": [host["name"]],
+        "tls": False,
         "accept": accept,
     }
     operation = api.call("POST", "/clusters/", body)["operation"]

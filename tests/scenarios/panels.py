@@ -26,6 +26,7 @@ from tests.support.environment.prepared import (
     prepared,
     token_of,
 )
+from tests.support.plain import PLAIN
 from tests.support.ports import free_ports
 from tests.up.panels import Panel, until
 
@@ -111,7 +112,13 @@ class PanelClient:
         return answer
 
     def create(self, name: str, host: str, **wanted: Any) -> str:
-        body = {"name": name, "size": 3, "bootstrap": "static", "hosts": [host]}
+        body = {
+            **PLAIN,
+            "name": name,
+            "size": 3,
+            "bootstrap": "static",
+            "hosts": [host],
+        }
         status, answer = self.ask("POST", "/clusters/", body | ports() | wanted)
         assert status == 202, answer
         return answer["operation"]

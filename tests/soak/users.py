@@ -11,6 +11,7 @@ from tests.soak.client import RETRY_SECONDS, Client
 from tests.soak.etcd_keys import put
 from tests.soak.foreign_resources import CONFLICTING_NAMES
 from tests.soak.records import Record, Submission
+from tests.support.plain import PLAIN
 
 # Range of a long-lived cluster's lifetime; some survive several kills.
 LIFETIME_SECONDS = (15.0, 60.0)
@@ -90,6 +91,7 @@ class SimulatedUser(threading.Thread):
 
     def body(self, name: str, size: int = 1) -> dict[str, Any]:
         return {
+            **PLAIN,
             "name": name,
             "size": size,
             "bootstrap": "static",

@@ -15,6 +15,7 @@ from clusters.actions.provisioning.new_hosts import await_host_releases
 from clusters.actions.provisioning.store_usage import require_store_unused
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.core.etcd.default_options import NARROW_CORS
 from clusters.core.provisioning.store_validation import (
     external_store_problems,
     managed_store_problems,
@@ -73,6 +74,7 @@ def build_store_cluster_request(request: StoreRequest) -> ClusterRequest:
         bind_address=request.bind_address,
         image=request.image,
         network=request.network,
+        options=NARROW_CORS,
         accept=request.accept,
         serves=request.protocol,
         volume=request.volume,

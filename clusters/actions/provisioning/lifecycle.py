@@ -54,7 +54,6 @@ def create_cluster(
     request: ClusterRequest,
     *,
     previewed: str = "",
-    is_retry: bool = False,
 ) -> Operation:
     """Save the cluster definition and start the create operation.
 

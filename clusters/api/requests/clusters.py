@@ -29,8 +29,10 @@ from clusters.api.requests.base import (
 )
 from clusters.api.requests.discovery import DiscoveryBody
 from clusters.api.requests.members import ContainerBody
+from clusters.core.etcd.default_options import DEFAULT_RETENTION
 from clusters.core.health.status import ClusterState
 from clusters.core.hosts.container_settings import SETTINGS
+from clusters.core.provisioning.defaults import DEFAULT_FLAGS, with_create_defaults
 from clusters.core.provisioning.fields import CLUSTER_FIELDS
 from clusters.core.quantities import DAY, MINUTE
 from clusters.core.request import ClusterRequest
@@ -43,7 +45,8 @@ class CreateBody(StrictSerializer):
     options = OptionsField(
         child=OptionInputField(),
         default=dict,
-        help_text="Other etcd flags by name, such as heartbeat_interval.",
+        help_text="Other etcd flags by name, such as heartbeat_interval. By default, "
+        f"auto_compaction_retention is {DEFAULT_RETENTION}; 0 turns it off.",
     )
     discovery = DiscoveryBody(
         required=False, help_text="Settings of the bootstrap mode."
@@ -58,12 +61,13 @@ class CreateBody(StrictSerializer):
         }
 
     def as_request(self) -> ClusterRequest:
-        return ClusterRequest.from_json(self.validated_data)
+        return ClusterRequest.from_json(with_create_defaults(self.validated_data))
 
 
 def create_body(request: ClusterRequest) -> dict[str, Any]:
     """Return a request as a `CreateBody`, without the fields that only stores use."""
-    return {k: v for k, v in request.as_json().items() if k not in {"serves", "volume"}}
+    body = dict.fromkeys(DEFAULT_FLAGS, False) | request.as_json()
+    return {k: v for k, v in body.items() if k not in {"serves", "volume"}}
 
 
 # These take effect at once, without an operation.

@@ -1,10 +1,13 @@
 """Request serializers for cluster export and Compose import."""
 
+from typing import Any
+
 from rest_framework import serializers
 
-from clusters.api.fields import StrictCharField, StrictSerializer
+from clusters.api.fields import StrictCharField, StrictSerializer, body_fields
 from clusters.api.requests.base import flag_parameter, optional_list, optional_text
 from clusters.core.compose.tokens import TokenChoice
+from clusters.core.provisioning.fields import CLUSTER_FIELDS
 from clusters.queries.compose.import_preview import ImportView, read_import
 from clusters.queries.compose.yaml_io import MAX_COMPOSE_SIZE
 from clusters.queries.exports import DEFINITION, FORMATS
@@ -57,6 +60,10 @@ class ImportBody(StrictSerializer):
         help_text="What to do with a discovery token in the file: keep or renew.",
     )
     accept = optional_list("Codes of warnings to accept, such as size_even.")
+
+    def get_fields(self) -> dict[str, Any]:
+        rows = {"auto_defragment": CLUSTER_FIELDS["auto_defragment"]}
+        return {**super().get_fields(), **body_fields(rows)}
 
     def read(self) -> ImportView:
         given = dict(self.validated_data)

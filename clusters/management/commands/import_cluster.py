@@ -14,6 +14,8 @@ from clusters import actions, queries
 from clusters.core.compose.decoding import decode
 from clusters.core.compose.tokens import TokenChoice
 from clusters.core.errors import SpecError
+from clusters.core.provisioning.fields import CLUSTER_FIELDS
+from clusters.management.arguments import add_argument
 from clusters.management.base import ExitCode
 from clusters.management.files import find_sibling, read_file_head
 from clusters.management.host_checks import await_host_checks
@@ -83,6 +85,7 @@ class Command(ProvisioningCommand):
             parser.add_argument(
                 flag, metavar=metavar, action="append", default=[], help=help_text
             )
+        add_argument(parser, CLUSTER_FIELDS["auto_defragment"])
         parser.add_argument(
             "--dry-run",
             action="store_true",
@@ -104,6 +107,7 @@ class Command(ProvisioningCommand):
             service=args.service,
             bind_address=args.bind_address,
             accept=args.accept,
+            auto_defragment=args.auto_defragment,
             discovery=args.discovery,
             env_file=_read_text(env_file, "env-file") if env_file else "",
             env_path=_relative_path(env_file, args.file) if env_file else ".env",

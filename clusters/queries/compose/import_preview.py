@@ -19,7 +19,9 @@ from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.options import OTHER_FLAG
 from clusters.core.exports.client_networks import join_network_snippet
 from clusters.core.hosts.default_host import choose_default_host
+from clusters.core.migration.options import format_options
 from clusters.core.names import network_name
+from clusters.core.provisioning.defaults import DEFAULT_FLAGS, with_source_defaults
 from clusters.core.provisioning.versions import resolve_version
 from clusters.core.request import ClusterRequest, DiscoveryResources, capabilities_of
 from clusters.core.text import say
@@ -78,6 +80,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
     service: str = "",
     bind_address: str = "",
     accept: Sequence[str] = (),
+    auto_defragment: bool = DEFAULT_FLAGS["auto_defragment"],
     environment: ProvisioningEnvironment | None = None,
 ) -> ImportView:
     """Read a Compose file for these hosts; problems are returned in the view.
@@ -111,12 +114,18 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
     request, problems = _resolve_token(
         reading, discovery, environment.discovery, used_tokens
     )
-    if request is not None:
-        request = replace(request, hosts=tuple(hosts))
+    added: tuple[ImportLine, ...] = ()
+    if (read := request) is not None:
+        request = replace(
+            with_source_defaults(read),
+            hosts=tuple(hosts),
+            auto_defragment=auto_defragment and not read.is_store,
+        )
+        added = tuple(_added_options(read, request))
     return ImportView(
         request=None if problems else request,
         understood=(*_from_env_file(used), *_lines(reading.understood)),
-        changed=_lines(reading.changed),
+        changed=(*_lines(reading.changed), *added),
         not_understood=_lines(reading.not_understood),
         problems=(*reading.problems, *problems),
         discovery_url=reading.discovery_url,
@@ -127,6 +136,17 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
         needed=write_env_file(used),
         offers_other_flags=reading.offers_other_flags,
     )
+
+
+def _added_options(
+    read: ClusterRequest, request: ClusterRequest
+) -> Iterator[ImportLine]:
+    if added := dict(request.options.items() - read.options.items()):
+        text = say(
+            "A new cluster gets {options}, unless the file sets another value.",
+            options=", ".join(format_options(added)),
+        )
+        yield ImportLine(place=request.name, text=translate(text))
 
 
 def _network_snippet(reading: ComposeImportResult) -> str:

@@ -21,6 +21,7 @@ from clusters.queries.compose.yaml_io import MAX_COMPOSE_SIZE, MAX_FILE_BYTES
 from clusters.queries.hosts.candidates import default_host
 from clusters.web.compose.import_forms import KEEP, ImportForm
 from clusters.web.parameters import text_param
+from clusters.web.provisioning.forms import INITIAL_VALUES
 from clusters.web.provisioning.plan_form import BaseProposal, Blocker, plan_differences
 from clusters.web.responses import (
     INVALID,
@@ -129,6 +130,7 @@ def _initial_data() -> QueryDict:
     data["name"] = queries.free_name("imported")
     data["host"] = default_host()
     data["discovery"] = KEEP
+    data["auto_defragment"] = INITIAL_VALUES["auto_defragment"]
     return data
 
 

@@ -9,6 +9,8 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters.core.compose.tokens import TokenChoice
 from clusters.core.errors import Problem
+from clusters.core.provisioning.fields import CLUSTER_FIELDS
+from clusters.forms import request_field
 from clusters.queries import ProvisioningEnvironment
 from clusters.queries.compose.import_preview import ImportView, read_import
 from clusters.queries.texts import translate
@@ -60,6 +62,9 @@ class ImportForm(forms.Form):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self.fields.update(who_connects_fields())
+        self.fields["auto_defragment"] = request_field(
+            CLUSTER_FIELDS["auto_defragment"]
+        )
         for name, field in self.fields.items():
             field.widget.attrs["aria-describedby"] = f"notes-{name} help-{name}"
 
@@ -94,6 +99,7 @@ class ImportForm(forms.Form):
             service=cleaned["service"],
             bind_address=bind_address,
             accept=self.accepted,
+            auto_defragment=bool(cleaned["auto_defragment"]),
             environment=environment,
         )
 

@@ -15,6 +15,7 @@ from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.panels import PASSWORD, PanelClient, home_of, unique
 from tests.support import dependencies
 from tests.support.etcd.continuous_writer import ContinuousWriter
+from tests.support.plain import PLAIN
 from tests.support.ports import free_port
 from tests.up.panels import Panel, until
 
@@ -98,6 +99,7 @@ class Site:
         """Return the body for POST /clusters/, by default for the first three hosts."""
         chosen = self.machines[:3] if hosts is None else hosts
         return {
+            **PLAIN,
             "name": name,
             "size": 3,
             "bootstrap": "static",

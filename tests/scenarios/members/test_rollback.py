@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.discovery_setup import MAX_MEMORY
 from tests.scenarios.panels import (
@@ -96,5 +97,5 @@ def test_failed_member_is_rolled_back_alone_while_paused(driven, begin):
         driven.started(name)
         assert driven.ask("POST", f"{path}cancel/")[0] == 202
         assert driven.ended(answer["operation"])["state"] == "cancelled"
-    assert driven.get(f"/clusters/{name}/")["options"] == {}
+    assert driven.get(f"/clusters/{name}/")["options"] == COMPACTION | NARROW_CORS
     assert not writes.missing(endpoints(driven, name)[0])

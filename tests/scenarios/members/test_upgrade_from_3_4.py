@@ -8,6 +8,7 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.etcd.compat import open_client
 from clusters.etcd.http import http_get
 from tests.scenarios.changes import endpoints
@@ -97,7 +98,7 @@ def upgrade_as_earlier_release(driven, name, line):
 def assert_all_serve_on_3_6(driven, name):
     cluster = driven.await_check(name, is_healthy)
     assert {row["version"] for row in driven.started(name)} == {version("3.6")}
-    assert (cluster["drift"], cluster["options"]) == ([], {})
+    assert (cluster["drift"], cluster["options"]) == ([], COMPACTION | NARROW_CORS)
 
 
 @contextmanager
