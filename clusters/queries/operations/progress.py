@@ -12,7 +12,6 @@ from clusters.core.backups.key_restore import KEYS_SKIPPED
 from clusters.core.errors import NotFoundError
 from clusters.core.migration.rules import UNCOPIED
 from clusters.core.operations.kinds import OPERATIONS
-from clusters.core.plan import StepKind
 from clusters.core.plan.turns import RolloutProgress
 from clusters.core.provisioning.dependents import DISCONNECT
 from clusters.core.text import say
@@ -20,7 +19,12 @@ from clusters.models import Event, Operation, StepRecord
 from clusters.models.clusters.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.db.compiled import compiled_once
 from clusters.models.operation import FAILED_STATES, OperationKind, OperationState
-from clusters.models.step import StepState, find_final_snapshot, get_rolling_progress
+from clusters.models.step import (
+    StepState,
+    find_failed_snapshot,
+    find_final_snapshot,
+    get_rolling_progress,
+)
 from clusters.queries.codes import format_actor, format_kind
 from clusters.queries.operations.membership import MemberProgressRow, membership_rows
 from clusters.queries.texts import translate, translate_evidence, translate_stored
@@ -284,8 +288,7 @@ def stopped_at_snapshot(operation: Operation) -> bool:
     """Return whether it ended because its safety snapshot failed or was cancelled."""
     if not operation.is_over or operation.state == OperationState.SUCCEEDED:
         return False
-    begun = operation.steps.filter(kind=StepKind.COPY_FIRST, started_at__isnull=False)
-    return begun.exclude(state=StepState.SUCCEEDED).exists()
+    return bool(find_failed_snapshot(operation))
 
 
 def _can_retry(operation: Operation) -> bool:
