@@ -278,7 +278,8 @@ def backups(browser, values):
     browser.post(f"{SHOP}snapshots/schedule/", {"hours": 2}, status=INVALID)
     browser.post(f"{SHOP}snapshots/schedule/", {"hours": 1})
     browser.post("/destinations/new/", {"name": "A B"}, status=INVALID)
-    browser.post("/destinations/new/", {"name": "b", "address": "/b"}, status=INVALID)
+    plain = {"name": "b", "address": "/b", "encrypt": "no"}
+    browser.post("/destinations/new/", plain, status=INVALID)
 
 
 @visit
