@@ -97,7 +97,7 @@ class ClusterRequest:
     # The source of a clone, and what was asked; see `build_clone_request`.
     clone: Mapping[str, Any] = field(default_factory=dict)
     preferred_ports: tuple[tuple[int, int], ...] = ()
-    # Continue above the revisions of the snapshot's deleted cluster.
+    # Continue above the revisions of the snapshot's cluster; see `RestoreSettings`.
     raise_revision: bool = False
     # Use the CAs of the snapshot's cluster, from a backup destination.
     keeps_cas: bool = False

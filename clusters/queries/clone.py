@@ -110,10 +110,7 @@ def build_clone_request(
     accept: Sequence[str],
     settings: RestoreSettings,
 ) -> ClusterRequest:
-    """Return the create request; raise SpecError if it does not fit the source.
-
-    A clone replaces nothing, so it keeps the revisions of its source.
-    """
+    """Return the create request; raise SpecError if it does not fit the source."""
     request = build_restore_request(row, name, hosts, accept, settings)
     if not settings.version:
         request = replace(request, version=_choose_version(source, request))
@@ -128,7 +125,7 @@ def build_clone_request(
     }
     final = find_final_snapshot(source)
     stored = final.key if final else ""
-    return replace(request, snapshot=stored, raise_revision=False, clone=clone)
+    return replace(request, snapshot=stored, clone=clone)
 
 
 def _choose_version(source: Cluster, request: ClusterRequest) -> str:

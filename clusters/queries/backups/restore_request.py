@@ -68,7 +68,6 @@ def request_from_snapshot(
             "cluster_token": f"{name}-{stamp}"[:128],
             "snapshot": row.key,
             "preferred_ports": _old_ports(row),
-            "raise_revision": takes_over_clients(row),
             "tls": tls.cas != RestoredCas.NONE,
             "keeps_cas": tls.cas == RestoredCas.SAME,
             "server_names": tls.server_names,
