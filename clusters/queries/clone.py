@@ -14,7 +14,7 @@ from clusters.core.etcd.releases import get_advisories, known_version
 from clusters.core.external.snapshots import describe_source
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.network.urls import is_loopback
-from clusters.core.provisioning.builder import available_releases
+from clusters.core.provisioning.default_release import available_releases
 from clusters.core.provisioning.versions import resolve_version
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.reconfiguration.options import QUOTA

@@ -260,6 +260,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "other_flag": _("members run with flags whose effect the panel does not check"),
     "lease_remainders": _("long leases can expire although they are renewed"),
     "release_corrupting": _("this version can corrupt data"),
+    "release_data_loss": _("this version can lose data"),
     "published_beyond_loopback": _("other machines can read and write every key"),
     "loopback_unreachable": _("I must forward the ports myself"),
     "no_tls": _("traffic between machines is not encrypted"),
@@ -386,6 +387,7 @@ ADVISORIES: Mapping[str, LazyText] = {
     "srv_trailing_dot": _("breaks DNS SRV clients"),
     "defrag_crash_inconsistency": _("unsafe defragmentation"),
     "learner_promotion_lost": _("loses promotions"),
+    "defrag_snapshot_corruption": _("defragmentation can corrupt data"),
 }
 
 EXPORT_TITLES: Mapping[str, LazyText] = {

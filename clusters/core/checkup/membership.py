@@ -12,20 +12,18 @@ from clusters.core.checkup.results import (
     Unchecked,
 )
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, Severity
-from clusters.core.etcd.defragmentation import missing_fix
 from clusters.core.etcd.releases import (
-    DATA_LOSS_ADVISORIES,
     MINOR_RELEASES,
     Advisory,
     Version,
     get_advisories,
+    get_data_loss_bugs,
 )
 from clusters.core.etcd.topology import failures_survived, quorum
 from clusters.core.reconfiguration.wal_replay import advise_replacement, describe_marked
 from clusters.core.text import Text, say
 
 SUPPORT_ADVISORIES = frozenset({"release_end_of_life", "release_below_security_floor"})
-_CHANGELOG = "https://github.com/etcd-io/etcd/blob/main/CHANGELOG/CHANGELOG-{}.{}.md"
 _VERSIONING = "https://etcd.io/docs/v3.6/op-guide/versioning/"
 _OLDEST_KNOWN = min(MINOR_RELEASES)
 _MAX_MANAGED_SIZE = 7
@@ -33,7 +31,7 @@ _MAX_MANAGED_SIZE = 7
 
 def check_data_loss(facts: ClusterFacts) -> Results:
     versions = _versions(facts)
-    found = {v: advisories for v in versions if (advisories := _data_loss_bugs(v))}
+    found = {v: advisories for v in versions if (advisories := get_data_loss_bugs(v))}
     if found:
         is_corrupting = any(a.must_accept for each in found.values() for a in each)
         title = say("etcd {version} has known data-loss bugs", version=str(min(found)))
@@ -169,19 +167,6 @@ def _versions(facts: ClusterFacts) -> list[Version]:
     return sorted(set(filter(None, releases)))
 
 
-def _data_loss_bugs(version: Version) -> list[Advisory]:
-    known = [a for a in get_advisories(version) if a.code in DATA_LOSS_ADVISORIES]
-    if (fixed := missing_fix(version)) is None:
-        return known
-    text = say(
-        "A member that receives a snapshot from the leader during defragmentation can "
-        "corrupt its data (fixed in {version}).",
-        version=str(fixed),
-    )
-    source = _CHANGELOG.format(*version.major_minor)
-    return [*known, _advisory("defrag_snapshot_corruption", version, text, source)]
-
-
 def _support_problems(version: Version) -> list[Advisory]:
     if version.major_minor >= _OLDEST_KNOWN:
         return [a for a in get_advisories(version) if a.code in SUPPORT_ADVISORIES]
@@ -189,11 +174,10 @@ def _support_problems(version: Version) -> list[Advisory]:
         "etcd {line} receives no fixes, not even for data loss or security.",
         line=f"{version.major}.{version.minor}",
     )
-    return [_advisory("release_end_of_life", version, text, _VERSIONING)]
-
-
-def _advisory(code: str, version: Version, text: Text, source: str) -> Advisory:
-    return Advisory(code=code, first=version, last=version, text=text, source=source)
+    code = "release_end_of_life"
+    return [
+        Advisory(code=code, first=version, last=version, text=text, source=_VERSIONING)
+    ]
 
 
 def _unknown_release(version: Version) -> Unchecked:

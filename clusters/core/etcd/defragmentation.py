@@ -2,19 +2,18 @@
 
 from collections.abc import Iterable
 
-from clusters.core.etcd.releases import Version, get_advisories
+from clusters.core.etcd.releases import DEFRAGMENTATION_FIXES, Version, get_advisories
 from clusters.core.text import NOTHING, Text, say
 
-# The first releases that cannot corrupt a member that receives a snapshot from the
-# leader while it is being defragmented.
-_FIXES = (Version(3, 4, 38), Version(3, 5, 23), Version(3, 6, 5))
 # Defragmenting writes a copy of the pages in use; the margin is for the WAL meanwhile.
 DISK_FACTOR = 1.1
 
 
 def missing_fix(version: Version) -> Version | None:
     """Return the release that fixes the race with a snapshot, if this one has it."""
-    fixes = (one for one in _FIXES if one.major_minor == version.major_minor)
+    fixes = (
+        one for one in DEFRAGMENTATION_FIXES if one.major_minor == version.major_minor
+    )
     return next((fixed for fixed in fixes if version < fixed), None)
 
 

@@ -71,6 +71,7 @@ class Advisory:
         return self.first <= version <= self.last
 
 
+_CHANGELOG = "https://github.com/etcd-io/etcd/blob/main/CHANGELOG/CHANGELOG-{}.{}.md"
 _OCTOBER = "https://etcd.io/blog/2026/oct-22-patch-release/"
 _NOVEMBER = "https://etcd.io/blog/2026/nov-17-patch-release/"
 
@@ -92,6 +93,10 @@ MINOR_RELEASES: dict[tuple[int, int], MinorRelease] = {
         newest=Version(3, 7, 4), security_floor=Version(3, 7, 4), floor_source=_NOVEMBER
     ),
 }
+
+# The first releases that cannot corrupt a member that receives a snapshot from the
+# leader while it is being defragmented.
+DEFRAGMENTATION_FIXES = (Version(3, 4, 38), Version(3, 5, 23), Version(3, 6, 5))
 
 NEWEST = max(minor_release.newest for minor_release in MINOR_RELEASES.values())
 
@@ -115,7 +120,7 @@ ADVISORIES: tuple[Advisory, ...] = (
             "etcd 3.5.3 breaks clients that use DNS SRV (trailing dot). Use 3.5.4 or "
             "newer."
         ),
-        source="https://github.com/etcd-io/etcd/blob/main/CHANGELOG/CHANGELOG-3.5.md",
+        source=_CHANGELOG.format(3, 5),
     ),
     Advisory(
         code="defrag_crash_inconsistency",
@@ -125,7 +130,7 @@ ADVISORIES: tuple[Advisory, ...] = (
             "A crash during defragmentation can leave members with different data "
             "(fixed in 3.5.6)."
         ),
-        source="https://github.com/etcd-io/etcd/blob/main/CHANGELOG/CHANGELOG-3.5.md",
+        source=_CHANGELOG.format(3, 5),
     ),
     Advisory(
         code="learner_promotion_lost",
@@ -136,9 +141,28 @@ ADVISORIES: tuple[Advisory, ...] = (
         ),
         source="https://github.com/etcd-io/etcd/issues/19557",
     ),
+    *(
+        Advisory(
+            code="defrag_snapshot_corruption",
+            first=replace(fixed, patch=0),
+            last=replace(fixed, patch=fixed.patch - 1),
+            text=say(
+                "A member that receives a snapshot from the leader during "
+                "defragmentation can corrupt its data (fixed in {version}).",
+                version=str(fixed),
+            ),
+            source=_CHANGELOG.format(*fixed.major_minor),
+        )
+        for fixed in DEFRAGMENTATION_FIXES
+    ),
 )
 DATA_LOSS_ADVISORIES = frozenset(
-    {"release_corrupting", "defrag_crash_inconsistency", "learner_promotion_lost"}
+    {
+        "release_corrupting",
+        "defrag_crash_inconsistency",
+        "learner_promotion_lost",
+        "defrag_snapshot_corruption",
+    }
 )
 
 
@@ -169,8 +193,13 @@ def get_advisories(version: Version) -> tuple[Advisory, ...]:
     )
 
 
+def get_data_loss_bugs(version: Version) -> list[Advisory]:
+    """Return what the check-up reports, and what a default release must not have."""
+    return [a for a in get_advisories(version) if a.code in DATA_LOSS_ADVISORIES]
+
+
 def has_data_loss_bugs(version: Version) -> bool:
-    return any(a.code in DATA_LOSS_ADVISORIES for a in get_advisories(version))
+    return bool(get_data_loss_bugs(version))
 
 
 def _support_advisories(version: Version) -> tuple[Advisory, ...]:

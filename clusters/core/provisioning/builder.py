@@ -12,31 +12,25 @@ from clusters.core.discovery.builder import (
     with_fixed_addresses,
 )
 from clusters.core.discovery.validation import (
-    is_compatible_version,
     version_compatibility_problems,
 )
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.fixed_flags import without_fixed
-from clusters.core.etcd.images import image_version
 from clusters.core.etcd.option_values import without_default_zeros
 from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import (
-    MINOR_RELEASES,
-    NEWEST,
     Version,
-    has_data_loss_bugs,
-    known_version,
 )
 from clusters.core.etcd.topology import free_block, member_ports
 from clusters.core.hosts.container_settings import normalize_cpus, normalize_memory
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.hosts.publishing import is_published_request
 from clusters.core.names import default_member_names
+from clusters.core.provisioning.default_release import choose_release, release_warnings
 from clusters.core.provisioning.placement import member_hosts, unique_hosts
 from clusters.core.provisioning.validation import (
     request_problems,
     unaccepted_problems,
-    version_problems,
 )
 from clusters.core.provisioning.versions import with_full_version
 from clusters.core.request import (
@@ -54,8 +48,6 @@ from clusters.core.spec import (
 from clusters.core.text import say
 from clusters.core.tls.extra_names import normalize_server_names
 from clusters.core.tls_state import INITIAL_TLS, NO_TLS
-
-EMPTY_REQUEST = ClusterRequest(name="")
 
 
 def build_spec(
@@ -81,9 +73,9 @@ def build_validated_spec(
 
     Raise SpecError if the version chosen for it is unsuitable.
     """
-    request = with_full_version(request, candidates)
     chosen = [candidates[name] for name in unique_hosts(request)]
     version = _version(request, chosen)
+    request = with_full_version(request, candidates)
     discovery_config = build_discovery_config(request, chosen, resources)
     spec = ClusterSpec(
         name=request.name,
@@ -116,85 +108,11 @@ def build_validated_spec(
     return with_advertised_hosts(spec, candidates)
 
 
-def default_version(
-    candidates: Sequence[HostCandidate], request: ClusterRequest = EMPTY_REQUEST
-) -> Version:
-    """Return the release for a request that names none.
-
-    A safer one replaces the usual one only if that would be refused: a download can
-    fail, and a request that works without one must keep working.
-    """
-    usual = _usual_version(candidates, request)
-    if unaccepted_problems(tuple(version_problems(str(usual))), request.accept):
-        return safer_version(candidates, request) or usual
-    return usual
-
-
-def safer_version(
-    candidates: Sequence[HostCandidate], request: ClusterRequest
-) -> Version | None:
-    """Return the newest release without data-loss bugs, if the usual one has some.
-
-    All hosts must have it, or be known to reach a server that has it.
-    """
-    if not has_data_loss_bugs(_usual_version(candidates, request)):
-        return None
-    offered = [
-        available_releases(candidate)
-        | {v for text in candidate.facts.published if (v := known_version(text))}
-        for candidate in candidates
-        if candidate.facts is not None
-    ]
-    compatible = _compatible_releases(offered, request)
-    return max((v for v in compatible if not has_data_loss_bugs(v)), default=None)
-
-
-def _usual_version(
-    candidates: Sequence[HostCandidate], request: ClusterRequest
-) -> Version:
-    """Return the newest compatible release that all hosts have or can download.
-
-    Fall back to the newest compatible release known. Process hosts offer only installed
-    releases, so that a first create does not wait for a download. A systemd host has
-    what the panel can upload, which excludes the packaged etcd.
-    """
-    offered = [
-        available_releases(candidate)
-        for candidate in candidates
-        if candidate.facts is not None
-    ]
-    compatible = _compatible_releases(offered, request)
-    newest = [
-        line.newest
-        for line in MINOR_RELEASES.values()
-        if is_compatible_version(request, line.newest)
-    ]
-    return max(compatible, default=max(newest, default=NEWEST))
-
-
-def _compatible_releases(
-    offered: Sequence[set[Version]], request: ClusterRequest
-) -> list[Version]:
-    """Return the releases that every host offers and that support the request."""
-    common = set.intersection(*offered) if offered else set()
-    return [version for version in common if is_compatible_version(request, version)]
-
-
-def available_releases(candidate: HostCandidate) -> set[Version]:
-    """Return the releases a host has or can get; process hosts prefer installed
-    ones.
-    """
-    facts = candidate.facts
-    written = (*facts.versions, *facts.pullable) if facts else ()
-    if facts and facts.versions and candidate.capabilities.local:
-        written = facts.versions
-    return {version for text in written if (version := known_version(text))}
-
-
 def _version(request: ClusterRequest, chosen: Sequence[HostCandidate]) -> Version:
-    requested = known_version(request.version) or image_version(request.image)
-    version = requested or default_version(chosen, request)
-    dangers = unaccepted_problems(tuple(version_problems(str(version))), request.accept)
+    version = choose_release(request, chosen)
+    dangers = unaccepted_problems(
+        tuple(release_warnings(request, chosen)), request.accept
+    )
     incompatible = tuple(version_compatibility_problems(request, version))
     missing = tuple(
         p for candidate in chosen if (p := _missing_release_problem(version, candidate))

@@ -9,8 +9,11 @@ from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_settings import RestoreSettings, snapshot_problems
 from clusters.core.clients.locations import describe_access
 from clusters.core.errors import Problem, SpecError
+from clusters.core.etcd.releases import known_version
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.provisioning.builder import build_spec
+from clusters.core.provisioning.default_release import picked_release_warnings
+from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.provisioning.versions import with_full_version
 from clusters.core.request import ClusterRequest
 from clusters.models import Snapshot
@@ -77,6 +80,13 @@ def build_restore_request(
     request = _resolve_version(settings, default).apply(default)
     if problems := (*lost_problems(row), *snapshot_problems(request, manifest)):
         raise SpecError(problems)
+    # The panel's own snapshots are restored with the release that wrote them.
+    is_picked = settings.version or manifest.uploaded or manifest.external
+    version = known_version(request.version)
+    if version and is_picked and not known_version(settings.version):
+        warnings = tuple(picked_release_warnings(version))
+        if problems := unaccepted_problems(warnings, accept):
+            raise SpecError(problems)
     return request
 
 

@@ -122,6 +122,9 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
             auto_defragment=auto_defragment and not read.is_store,
         )
         added = tuple(_added_options(read, request))
+        if resolve_version(version, chosen) != version:
+            # The create resolves it again, and warns if the patch can lose data.
+            request = replace(request, version=version)
     return ImportView(
         request=None if problems else request,
         understood=(*_from_env_file(used), *_lines(reading.understood)),

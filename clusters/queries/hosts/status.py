@@ -14,7 +14,7 @@ from clusters.core.hosts.systemd_layout import volumes_dir
 from clusters.core.names import is_dns_label
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.observed import HostFacts
-from clusters.core.provisioning.builder import default_version
+from clusters.core.provisioning.default_release import default_version
 from clusters.core.quantities import DISK_NEEDED
 from clusters.core.request import HostCandidate
 from clusters.core.spec import HostKind

@@ -7,7 +7,7 @@ from clusters.core.clients.locations import describe_access
 from clusters.core.discovery.dns import build_zone, zone_lines
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.ids import as_hex_or_empty
-from clusters.core.etcd.images import full_reference, image_version
+from clusters.core.etcd.images import full_reference
 from clusters.core.etcd.option_input import format_option
 from clusters.core.etcd.topology import failures_survived, quorum
 from clusters.core.hosts.default_host import with_default_host
@@ -24,11 +24,11 @@ from clusters.core.plan.lifecycle import plan_create
 from clusters.core.provisioning.builder import (
     build_spec,
     build_validated_spec,
-    default_version,
 )
+from clusters.core.provisioning.default_release import release_warnings
 from clusters.core.provisioning.ports import can_reallocate_ports
 from clusters.core.provisioning.tls_note import describe_tls
-from clusters.core.provisioning.validation import request_problems, version_problems
+from clusters.core.provisioning.validation import request_problems
 from clusters.core.request import ClusterRequest, DiscoveryResources, HostCandidate
 from clusters.core.spec import ClusterSpec
 from clusters.queries.advisory import report_advisory
@@ -229,9 +229,8 @@ def _warnings(
     """Return the warnings in `found`, plus those of the CA and the default version."""
     found = (*found, *supplied_ca_warnings(request.ca_certificate, request.ca_key))
     chosen = [candidates[name] for name in request.hosts if name in candidates]
-    if chosen and not request.version:
-        version = image_version(request.image) or default_version(chosen, request)
-        found = (*found, *version_problems(str(version)))
+    if chosen:
+        found = (*found, *release_warnings(request, chosen))
     return tuple(problem for problem in found if problem.can_accept)
 
 

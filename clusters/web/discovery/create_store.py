@@ -1,6 +1,6 @@
 """The page to create a discovery store, with a plan preview for managed ones."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from uuid import uuid4
 
 from django.http import HttpRequest, HttpResponse, QueryDict
@@ -16,7 +16,7 @@ from clusters.core.provisioning.store_validation import (
     managed_store_problems,
 )
 from clusters.core.request import StoreRequest
-from clusters.queries.hosts.candidates import default_host, host_candidates
+from clusters.queries.hosts.candidates import default_host
 from clusters.queries.provisioning.names import free_store_name, name_problems
 from clusters.web.parameters import text_param
 from clusters.web.provisioning.plan_form import BaseProposal
@@ -30,7 +30,6 @@ from clusters.web.provisioning.store_links import (
 from clusters.web.provisioning.version_choices import (
     VersionChoices,
     build_version_choices,
-    with_safer_version,
 )
 from clusters.web.responses import (
     INVALID,
@@ -111,9 +110,7 @@ def _evaluate(data: QueryDict) -> StoreProposal:
     )
     proposal = StoreProposal(form=form, hosts=environment.hosts, versions=versions)
     if is_known:
-        proposal.evaluate(
-            with_safer_version(as_cluster, environment.offers), environment
-        )
+        proposal.evaluate(as_cluster, environment)
     return proposal
 
 
@@ -128,7 +125,6 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
         if form.is_external:
             actions.add_external_store(actor, store_request)
         else:
-            store_request = _with_safer_version(store_request)
             operation_id = str(actions.create_managed_store(actor, store_request).pk)
     except SpecError as error:
         return _render_form(request, _reevaluate(request.POST, error), status=INVALID)
@@ -138,13 +134,6 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
             request, proposal, status=status, conflict=error_context(error)
         )
     return _redirect_after(request, store_request, operation_id)
-
-
-def _with_safer_version(store: StoreRequest) -> StoreRequest:
-    if store.protocol not in set(StoreProtocol):
-        return store
-    safer = with_safer_version(build_store_cluster_request(store), host_candidates())
-    return replace(store, version=safer.version)
 
 
 def _redirect_after(

@@ -52,7 +52,6 @@ from clusters.web.provisioning.proposals import (
     initial_form_data,
 )
 from clusters.web.provisioning.store_links import return_from_store, store_form_url
-from clusters.web.provisioning.version_choices import with_safer_version
 from clusters.web.responses import (
     INVALID,
     error_context,
@@ -234,7 +233,7 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
     try:
         operation = actions.create_cluster(
             actor,
-            with_safer_version(cluster_request, candidates),
+            cluster_request,
             previewed=_previewed_fingerprint(request.POST, cluster_request),
         )
     except SpecError as error:

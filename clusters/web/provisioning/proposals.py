@@ -25,7 +25,6 @@ from clusters.web.provisioning.settings_summary import summarize_cluster_setting
 from clusters.web.provisioning.version_choices import (
     VersionChoices,
     build_version_choices,
-    with_safer_version,
 )
 from clusters.web.who_connects import WhoConnects, read_who_connects
 
@@ -153,7 +152,7 @@ def evaluate_form(data: QueryDict) -> Proposal:
         candidates=environment.offers,
         who=who,
     )
-    proposal.evaluate(with_safer_version(request, environment.offers), environment)
+    proposal.evaluate(request, environment)
     if proposal.plan:  # a default that changes is a changed plan, not an edit
         proposal.answers = request_digest(request)
     proposal.check = _find_check(proposal.plan, text_param(data, "check"))

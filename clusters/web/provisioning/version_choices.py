@@ -1,11 +1,11 @@
 """The etcd versions to choose from, and why the others are ruled out."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from clusters.core.discovery.validation import version_compatibility_problems
 from clusters.core.etcd.releases import Version, known_version
-from clusters.core.provisioning.builder import safer_version
+from clusters.core.provisioning.default_release import default_version
 from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.spec import HostKind
 from clusters.queries import HostView
@@ -39,15 +39,6 @@ class VersionChoices:
         return next((choice.version for choice in self.fitting), "")
 
 
-def with_safer_version(
-    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
-) -> ClusterRequest:
-    """Name a release without data-loss bugs, if the default would have some."""
-    hosts = [candidates[name] for name in request.hosts if name in candidates]
-    safer = None if request.version or request.image else safer_version(hosts, request)
-    return replace(request, version=str(safer)) if safer else request
-
-
 def build_version_choices(
     chosen: Sequence[HostView],
     request: ClusterRequest,
@@ -55,8 +46,7 @@ def build_version_choices(
 ) -> VersionChoices:
     """Return the versions that every chosen host has or can get, newest first.
 
-    The first is the default for a create. On process hosts, installed ones come first,
-    unless the default would then have data-loss bugs.
+    The first is the default for a create. On process hosts, installed ones follow.
     """
     if not chosen:
         return VersionChoices()
@@ -69,8 +59,8 @@ def build_version_choices(
     compatible = [v for v, reasons in problems.items() if not reasons]
     if any(HostKind(host.kind).capabilities.local for host in chosen):
         compatible.sort(key=lambda version: str(version) not in installed)
-    safer = safer_version([candidates[host.name] for host in chosen], request)
-    compatible.sort(key=lambda version: version != safer)
+    default = default_version([candidates[host.name] for host in chosen], request)
+    compatible.sort(key=lambda version: version != default)
     return VersionChoices(
         fitting=tuple(_choice(str(version), installed) for version in compatible),
         rest=tuple(

@@ -129,6 +129,18 @@ def test_restore_as_new_picks_a_compatible_release(
     assert (made.cluster.version, made.cluster.size) == (subnet_site, 3)
 
 
+def test_restore_as_new_asks_before_it_picks_a_release_that_loses_data(
+    upload, ann, local
+):
+    set_host_versions(local, "3.6.4")
+    actor, row = builders.make_actor(ann), upload(sample("3.6"))
+    with pytest.raises(SpecError) as refused:
+        actions.restore_as_new(actor, row.pk, "shop")
+    assert refused.value.code == "release_data_loss"
+    actions.restore_as_new(actor, row.pk, "shop", accept=["release_data_loss"])
+    assert Operation.objects.get(kind="create").cluster.version == "3.6.4"
+
+
 def test_restore_as_new_fails_without_a_compatible_release(upload, ann, local):
     set_host_versions(local, "3.5.36")
     row = upload(sample("3.7"))

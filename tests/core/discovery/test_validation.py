@@ -6,7 +6,8 @@ from clusters.core.discovery.validation import FIELDS, discovery_problems
 from clusters.core.errors import SpecError
 from clusters.core.etcd.ids import cluster_id, member_id
 from clusters.core.etcd.releases import Version
-from clusters.core.provisioning.builder import build_spec, default_version
+from clusters.core.provisioning.builder import build_spec
+from clusters.core.provisioning.default_release import default_version
 from clusters.core.request import (
     ClusterRequest,
     DiscoveryRequest,

@@ -2,9 +2,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from clusters.core.backups.restore_version import choose_restore_version
 from clusters.core.errors import SpecError
 from clusters.core.etcd.releases import NEWEST, Version
-from clusters.core.provisioning.builder import build_spec, default_version
+from clusters.core.provisioning.builder import build_spec
+from clusters.core.provisioning.default_release import default_version
 from clusters.core.spec import HostKind
 from tests.support.builders import (
     host_candidate,
@@ -146,20 +148,51 @@ def test_a_dangerous_default_must_be_accepted_too():
 
 
 @pytest.mark.parametrize(
-    ("installed", "published", "accept", "version"),
+    ("installed", "published", "version"),
     [
-        (("3.5.1",), ("3.7.4", "3.6.17"), (), "3.7.4"),
-        (("3.5.1", "3.4.23"), (), (), "3.4.23"),
-        # These work without a download, which could fail.
-        (("3.5.1",), ("3.7.4",), ("release_corrupting",), "3.5.1"),
-        (("3.5.16", "3.5.1"), ("3.7.4",), (), "3.5.16"),
+        (("3.5.1",), ("3.7.4", "3.6.17"), "3.7.4"),
+        (("3.5.16", "3.5.1"), ("3.7.4",), "3.7.4"),
+        (("3.5.22",), ("3.7.4",), "3.7.4"),
+        (("3.6.4",), ("3.7.4",), "3.7.4"),
+        (("3.6.4", "3.5.23"), (), "3.5.23"),
+        (("3.6.5",), ("3.7.4",), "3.6.5"),
     ],
 )
-def test_a_safer_release_replaces_only_a_default_that_would_be_refused(
+@pytest.mark.parametrize("accept", [(), ("release_corrupting", "release_data_loss")])
+def test_the_default_release_has_no_data_loss_bugs(
     installed, published, accept, version
 ):
     host = process_host(versions=installed, pullable=("3.7.4",), published=published)
     assert spec(host, accept=accept).version == version
+
+
+@pytest.mark.parametrize("asked", ["", "3.4"])
+def test_a_picked_release_with_data_loss_bugs_must_be_accepted(asked):
+    host = process_host(versions=("3.5.1", "3.4.23"))
+    cluster_request = request(hosts=("local",), version=asked)
+    assert refused(cluster_request, host) == ["version: release_data_loss"]
+    assert spec(host, version=asked, accept=("release_data_loss",)).version == "3.4.23"
+
+
+def test_a_named_release_with_data_loss_bugs_needs_no_acceptance():
+    assert spec(process_host(versions=("3.5.16",)), version="3.5.16")
+    assert spec(image="etcd:v3.5.16").version == "3.5.16"
+
+
+@pytest.mark.parametrize(
+    ("installed", "published", "version"),
+    [
+        (("3.5.36", "3.6.17"), (), "3.5.36"),
+        (("3.5.16", "3.6.17"), (), "3.6.17"),
+        (("3.5.1",), ("3.7.4", "3.5.36", "3.4.45"), "3.5.36"),
+        (("3.5.16", "3.4.45"), (), "3.5.16"),
+    ],
+)
+def test_a_foreign_snapshot_gets_the_closest_safe_release(
+    installed, published, version
+):
+    host = process_host(versions=installed, pullable=("3.7.4",), published=published)
+    assert choose_restore_version("3.5.0", [host]) == version
 
 
 def test_a_dangerous_version_of_an_image_must_be_accepted_too():

@@ -166,7 +166,7 @@ def test_corrupting_release_must_be_accepted(visitor):
     [
         ("3.5.1", ("3.7.4",), "Newest: 3.7.4"),
         ("3.5.16", ("3.7.4",), "Newest: 3.7.4"),
-        ("3.5.16", (), "Installed: 3.5.16"),
+        ("3.6.4", ("3.7.4",), "Newest: 3.7.4"),
         ("3.5.36", ("3.7.4",), "Installed: 3.5.36"),
     ],
 )
@@ -185,7 +185,7 @@ def test_a_default_that_changes_after_the_preview_is_a_changed_plan(visitor):
     releases = {"versions": ("3.5.16",), "pullable": ("3.7.4",)}
     host = builders.host_row("local", "process", published=("3.7.4",), **releases)
     answers = visitor.get("/clusters/new/?hosts=local").answers
-    host.observation.facts["published"] = []
+    host.observation.facts["published"] = ["3.6.17"]
     host.observation.save()
     assert visitor.post("/clusters/new/", answers).status == 409
 
