@@ -4,9 +4,8 @@ from collections.abc import Collection, Iterable
 
 from clusters.actions.advisory_log import log_advisory
 from clusters.actions.submission import Actor
-from clusters.core.errors import Problem, SpecError
-from clusters.core.provisioning.validation import unaccepted_problems
-from clusters.queries.advisory import report_advisory
+from clusters.core.errors import Problem
+from clusters.queries.advisory import refuse_unaccepted
 
 
 def require_accepted(
@@ -19,7 +18,5 @@ def require_accepted(
     """
     del actor
     found = tuple(problems)
-    report_advisory(found)
-    if refused := unaccepted_problems(found, accept):
-        raise SpecError(refused)
+    refuse_unaccepted(found, accept)
     log_advisory(found)

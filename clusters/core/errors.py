@@ -11,7 +11,7 @@
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice
 from typing import Any
 
@@ -69,6 +69,11 @@ def warning_problem(field: str, code: str, text: Text) -> Problem:
 
 def advisory_problem(field: str, code: str, text: Text) -> Problem:
     return Problem(field=field, code=code, text=text, can_accept=True, is_advisory=True)
+
+
+def as_advisory(warnings: Iterable[Problem]) -> list[Problem]:
+    """Return the warnings as notes, for a request that does not run their risk."""
+    return [replace(warning, is_advisory=True) for warning in warnings]
 
 
 def field_error(field: str, code: str, text: Text) -> SpecError:

@@ -99,5 +99,5 @@ def moment_json(point_in_time: PointInTimePreview) -> dict[str, Any]:
     return {
         n: v
         for n, v in asdict(point_in_time).items()
-        if n not in {"is_live", "key_notes"}
+        if n not in {"is_live", "key_notes", "cautions"}
     }

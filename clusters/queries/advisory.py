@@ -3,11 +3,12 @@
 Actions return rows, and programs depend on that, so the warnings travel beside them.
 """
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, SpecError
+from clusters.core.provisioning.validation import unaccepted_problems
 
 _listener: ContextVar[Callable[[Problem], None] | None] = ContextVar(
     "advisory", default=None
@@ -40,3 +41,9 @@ def report_advisory(problems: Iterable[Problem]) -> tuple[Problem, ...]:
         for warning in (problem for problem in found if problem.is_advisory):
             add(warning)
     return tuple(problem for problem in found if not problem.is_advisory)
+
+
+def refuse_unaccepted(problems: Iterable[Problem], accept: Collection[str]) -> None:
+    """Report the advisory warnings, and raise SpecError for what is not accepted."""
+    if refused := unaccepted_problems(report_advisory(problems), accept):
+        raise SpecError(refused)

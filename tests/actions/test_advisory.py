@@ -1,4 +1,4 @@
-"""An advisory warning stops only pages; every other interface reports it."""
+"""Every interface reports an advisory warning, and stops at any other."""
 
 import io
 import json
@@ -78,7 +78,7 @@ def test_rest_dry_run_has_it_among_the_warnings_and_not_the_errors(api):
     assert plan["steps"]
 
 
-def test_other_warnings_still_stop_rest(api, monkeypatch):
+def test_other_warnings_stop_rest(api, monkeypatch):
     required = replace(WARNING, code="required", is_advisory=False)
     add_warning(monkeypatch, replacement, "replace_problems", required)
 
@@ -125,24 +125,37 @@ def test_python_caller_proceeds_whichever_interface_it_names(via):
     assert logged() == [("advisory_warning", "risky")]
 
 
-def test_page_requires_acceptance(admin_client):
-    refused = admin_client.post(REPLACE)
-    assert refused.status_code == 422
-    assert 'name="accept" value="risky"' in refused.text
-    assert not Operation.objects.exists()
+def test_page_shows_it_without_a_checkbox_and_proceeds(admin_client):
+    page = admin_client.get(REPLACE).text
+    assert 'data-advisory="risky"' in page
+    assert 'value="risky"' not in page
 
-    assert admin_client.post(REPLACE, {"accept": "risky"}).status_code == 302
+    assert admin_client.post(REPLACE).status_code == 302
     assert logged() == [("advisory_warning", "risky")]
 
 
-def test_admin_site_requires_acceptance(admin_client):
+def test_other_warnings_stop_the_page_until_they_are_accepted(
+    admin_client, monkeypatch
+):
+    required = replace(WARNING, code="required", is_advisory=False)
+    add_warning(monkeypatch, replacement, "replace_problems", required)
+
+    refused = admin_client.post(REPLACE)
+    assert refused.status_code == 422
+    assert 'name="accept" value="required"' in refused.text
+    assert not Operation.objects.exists()
+
+    assert admin_client.post(REPLACE, {"accept": "required"}).status_code == 302
+
+
+def test_admin_site_shows_it_and_proceeds(admin_client):
     shop = Cluster.objects.get()
     chosen = {"action": "replace_lost", "_selected_action": shop.pk}
 
     page = admin_client.post("/admin/clusters/cluster/", chosen, follow=True)
 
     assert "Try again." in page.text
-    assert not Operation.objects.exists()
+    assert logged() == [("advisory_warning", "risky")]
 
 
 def test_page_retries_what_a_program_requested(api, admin_client):

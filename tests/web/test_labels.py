@@ -65,7 +65,7 @@ def test_every_advisory_has_a_short_label():
 def test_every_documented_warning_has_a_checkbox_label():
     page = (ROOT / "docs/reference/error-codes.md").read_text(encoding="utf-8")
     table = page.partition("## Warnings to accept")[2].partition("\n## ")[0]
-    cells = " ".join(re.findall(r"^\| (`[^|]+)", table, re.MULTILINE))
+    cells = " ".join(re.findall(r"^\| (`[^|]+)\| (?!Advisory)", table, re.MULTILINE))
     codes = set(re.findall(r"`(\w+)`", cells))
     assert "size_even" in codes
     assert codes <= set(labels.WARNINGS)

@@ -15,14 +15,13 @@ from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import Actor, run_idempotent, start_operation
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.backups.choice import Choice
-from clusters.core.errors import Problem, field_error
+from clusters.core.errors import Problem, as_advisory, field_error
 from clusters.core.health.absence import is_absent
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.text import say
 from clusters.models import Cluster, Observation, Operation, Snapshot
 from clusters.models.backups.verification_hosts import choose_verification_host
 from clusters.models.operation import OperationKind
-from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.point_in_time import (
     PointInTimePreview,
     PointInTimeTarget,
@@ -57,7 +56,7 @@ def take_point_in_time_snapshot(
 
     def submit() -> Operation:
         point, warnings = choose_after_check(actor, target)
-        require_accepted(actor, warnings, [warning.code for warning in warnings])
+        require_accepted(actor, as_advisory(warnings), ())  # it replaces no data
         if shown not in {0, point.revision}:
             text = say("That time now has another revision. Review it, then confirm.")
             raise field_error("at", "source_changed", text)
@@ -87,8 +86,7 @@ def preview_point_in_time(
     """Describe the snapshot. `zone`, such as UTC+8, applies to a time without one."""
     target = parse_target(name, at, revision, snapshot, zone)
     point, warnings = choose_after_check(actor, target)
-    report_advisory(warnings)
-    return preview_point(point, target)
+    return replace(preview_point(point, target), cautions=warnings)
 
 
 def preview_point(point: Choice, target: PointInTimeTarget) -> PointInTimePreview:

@@ -40,7 +40,6 @@ from clusters.queries.backups.point_in_time_checks import (
     require_stored,
 )
 from clusters.queries.backups.restore_preview import (
-    NOTE_CODES,
     build_restore_request,
     successor_notes,
 )
@@ -106,7 +105,7 @@ def restore_point_as_new(
         point = _build_params(choice).get("point", {})
         chosen = as_new_warnings(row, preview_point(choice, target))
         found = (*warnings, *chosen, *successor_notes(row, name))
-        require_accepted(actor, found, (*accept, *NOTE_CODES))
+        require_accepted(actor, found, accept)
         with transaction.atomic():
             operation = create_from_snapshot(actor, replace(request, point=point), row)
             operation.request_hash = hash_request(kind, asked)

@@ -111,6 +111,7 @@ def read_point_in_place(
         keys=point_in_time.keys_afterwards,
     )
     problems = (
+        *point_in_time.cautions,
         *point_in_place_problems(cluster, source),
         *replacement_warnings(cluster, data, keys_now),
         *chosen_data_warnings(str(cluster.pk), data, keys_now),

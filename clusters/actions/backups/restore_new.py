@@ -18,7 +18,6 @@ from clusters.core.request import ClusterRequest
 from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
 from clusters.models.secrets.credentials import encrypt_login
 from clusters.queries.backups.restore_preview import (
-    NOTE_CODES,
     build_restore_request,
     successor_notes,
 )
@@ -47,7 +46,7 @@ def restore_as_new(
     row = get_snapshot(snapshot_id)
     request = build_restore_request(row, name, hosts, accept, settings)
     warnings = (*snapshot_warnings(row), *successor_notes(row))
-    require_accepted(actor, warnings, (*accept, *NOTE_CODES))
+    require_accepted(actor, warnings, accept)
     return create_from_snapshot(actor, request, row)
 
 

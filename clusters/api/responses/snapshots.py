@@ -160,7 +160,7 @@ class UndoPreviewAnswer(Answer):
     errors = dry_run_errors()
 
 
-@derived_from(PointInTimePreview, exclude=["is_live", "key_notes"])
+@derived_from(PointInTimePreview, exclude=["is_live", "key_notes", "cautions"])
 class RewindPreviewAnswer(Answer):
     """A point-in-time snapshot before it is written."""
 

@@ -64,7 +64,7 @@ class PointInTimeRestore(ClusterApiView):
             preview = preview_point_in_time(actor, name, **asdict(moment))
             notes: dict[str, object] = {}
             if selection:
-                check_keys(name, moment, selection)
+                check_keys(name, moment, preview, selection, accept)
                 preview = count_selected_keys(actor, name, preview, selection)
             elif not params["in_place"]:
                 found = check_as_new(

@@ -61,8 +61,15 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.api.views.import_export import FileRenderer, JsonOrFile
-from clusters.core.errors import NotFoundError, PanelError, Problem, SpecError
+from clusters.core.errors import (
+    NotFoundError,
+    PanelError,
+    Problem,
+    SpecError,
+    as_advisory,
+)
 from clusters.models.clusters.cluster_scope import ClusterScope
+from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.dry_runs import (
     recovery_notes,
     recovery_steps,
@@ -125,6 +132,7 @@ class ClusterSnapshots(ClusterApiView):
         point_in_time = read_snapshot_body(request)
         if is_dry_run:
             preview = preview_point_in_time(actor, name, **point_in_time)
+            report_advisory(as_advisory(preview.cautions))
             return Response(serialize(RewindPreviewAnswer, preview))
         if point_in_time:
             return accepted_response(

@@ -163,7 +163,7 @@ class Command(RestoreCommand):
         if args.at and not point_in_time.requested_at:
             self._point_to_delete(args, name, point_in_time.revision)
         if args.dry_run:
-            check_keys(name, moment, selection)
+            check_keys(name, moment, point_in_time, selection, args.accept)
             if args.json:
                 self.print_json(moment_json(point_in_time))
             return ExitCode.DONE

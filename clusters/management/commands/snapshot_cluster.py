@@ -13,11 +13,13 @@ from clusters.actions.backups.point_in_time import (
     preview_point_in_time,
     take_point_in_time_snapshot,
 )
+from clusters.core.errors import as_advisory
 from clusters.management.base import ExitCode
 from clusters.management.moments import after_log_download, moment_json, print_notes
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.snapshots import snapshot_table
 from clusters.queries import OperationProgress
+from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.point_in_time import find_point_in_time_snapshot
 from clusters.queries.lookup import find_optional_snapshot
 
@@ -77,6 +79,7 @@ class Command(OperationStartCommand):
         choose = partial(preview_point_in_time, self.actor, args.name, **wanted)
         preview = after_log_download(self, args, choose)
         print_notes(self, args, preview)
+        report_advisory(as_advisory(preview.cautions))
         if args.json and args.dry_run:
             self.print_json(moment_json(preview))
         if args.dry_run:

@@ -53,6 +53,7 @@ class PointInTimePreview:
     `is_live` means that the running cluster continues that data, so that etcd has the
     revision unless it is compacted. Only a restore into the cluster has `keys_now`.
     `key_notes` are the notes for a restore of keys, which changes no users or roles.
+    A restore of the data must accept its `cautions`.
     """
 
     keys_now: int | None = None
@@ -64,6 +65,7 @@ class PointInTimePreview:
     source: str
     notes: tuple[str, ...]
     key_notes: tuple[str, ...] = ()
+    cautions: tuple[Problem, ...] = ()
 
     @property
     def source_note(self) -> str:

@@ -1,18 +1,18 @@
 """What would refuse the restore of a moment, for dry runs and the restore itself."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, replace
 from typing import Any, Self
 
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.backups.key_validation import selection_problems
 from clusters.core.backups.kubernetes_keys import names_kubernetes_keys, objects_warning
-from clusters.core.errors import Problem, SpecError, field_error
+from clusters.core.errors import Problem, field_error
 from clusters.core.text import say
 from clusters.models import Snapshot
 from clusters.models.guards.external_rules import require_permitted
 from clusters.models.operation import OperationKind
-from clusters.queries.advisory import report_advisory
+from clusters.queries.advisory import refuse_unaccepted
 from clusters.queries.backups.point_in_time import (
     PointInTimePreview,
     PointInTimeTarget,
@@ -47,7 +47,7 @@ def check_as_new(
     source = get_snapshot(point_in_time.source) if point_in_time.source else None
     row = require_stored(name, point_in_time.revision, source)
     preview = preview_restore(row.pk, new_name, data_of=name, **options)
-    report_advisory(as_new_warnings(row, point_in_time))
+    refuse_unaccepted(as_new_warnings(row, point_in_time), options["accept"])
     return preview
 
 
@@ -60,15 +60,21 @@ def as_new_warnings(
         revision=point_in_time.revision,
         keys=point_in_time.keys_afterwards,
     )
-    return chosen_data_warnings(source.cluster_uuid, data)
+    yield from point_in_time.cautions
+    yield from chosen_data_warnings(source.cluster_uuid, data)
 
 
-def check_keys(name: str, moment: Moment, selection: KeySelection) -> None:
-    """Raise the errors of a restore of keys, for a dry run."""
+def check_keys(
+    name: str,
+    moment: Moment,
+    point_in_time: PointInTimePreview,
+    selection: KeySelection,
+    accept: Collection[str],
+) -> None:
+    """Raise what would refuse a restore of keys, for a dry run."""
     moment.parse(name).require_cluster()
     require_permitted(name, OperationKind.RESTORE_KEYS)
-    if problems := report_advisory(point_key_problems(selection)):
-        raise SpecError(problems)
+    refuse_unaccepted((*point_key_problems(selection), *point_in_time.cautions), accept)
 
 
 def point_key_problems(selection: KeySelection) -> list[Problem]:

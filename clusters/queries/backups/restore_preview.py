@@ -17,9 +17,8 @@ from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.provisioning.versions import with_full_version
 from clusters.core.request import ClusterRequest
 from clusters.models import Snapshot
-from clusters.queries.advisory import report_advisory
+from clusters.queries.advisory import refuse_unaccepted, report_advisory
 from clusters.queries.backups.newer_data import (
-    WRITES_LEFT_BEHIND,
     left_behind_warnings,
 )
 from clusters.queries.backups.restore_request import (
@@ -35,9 +34,6 @@ from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import name_problems
 from clusters.queries.provisioning.previews import request_warnings
 from clusters.queries.texts import translate
-
-# No interface asks to accept these for a new cluster, which replaces no data.
-NOTE_CODES = WRITES_LEFT_BEHIND, restart_clients_warning().code
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -112,13 +108,14 @@ def preview_restore(
 def preview_request(
     row: Snapshot, request: ClusterRequest, notes: Iterable[Problem]
 ) -> RestorePreview:
-    """Describe the cluster of a request for that snapshot, and report the notes."""
+    """Describe the cluster of a request for that snapshot, if its warnings allow."""
     candidates = host_candidates()
     with_hosts = with_default_host(request, candidates)
     spec = build_spec(with_hosts, candidates, discovery_resources())
     if problems := name_problems(spec.name):
         raise SpecError(problems)
-    report_advisory((*request_warnings(request), *notes))
+    report_advisory(request_warnings(request))
+    refuse_unaccepted(notes, request.accept)
     tls = tls_of_request(row, request)
     return RestorePreview(
         keys_afterwards=row.manifest["keys"],

@@ -32,7 +32,6 @@ from clusters.core.errors import ConflictError, SpecError
 from clusters.core.keyspace.parameters import parse_prefix
 from clusters.core.quantities import parse_integer
 from clusters.models import Cluster, Operation
-from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.dry_runs import discarded_writes_warning, restore_notes
 from clusters.queries.backups.point_in_time import (
     PointInTimePreview,
@@ -151,10 +150,9 @@ def _preview_context(
         "revision": {"revision": parse_integer(chooser["revision"]) or 0},
     }[chooser["when"]]
     zone, history = request.GET.get("zone", "UTC"), request.GET.get("history", "")
-    with collect_advisory() as warnings:
-        point_in_time = preview_point_in_time(
-            get_actor(request), name, zone=zone, snapshot=history, **wanted
-        )
+    point_in_time = preview_point_in_time(
+        get_actor(request), name, zone=zone, snapshot=history, **wanted
+    )
     row = get_snapshot(point_in_time.source) if point_in_time.source else None
     snapshot = None
     if row:
@@ -162,7 +160,6 @@ def _preview_context(
     context: dict[str, Any] = {
         "point_in_time": point_in_time,
         "snapshot": snapshot,
-        **cautions_context(warnings),
         "accepted": request.POST.getlist("accept"),
     }
     if cluster and chooser["what"] == "keys":
@@ -184,7 +181,7 @@ def _preview_context(
         }
     if row and snapshot and chooser["where"] == "new":
         chosen = list(as_new_warnings(row, point_in_time))
-        context |= cautions_context([*warnings, *chosen])
+        context |= cautions_context(chosen)
         context["new"] = restore_as_new.form_context(
             request, row, snapshot.cluster, failure, chosen
         )
@@ -201,7 +198,8 @@ def _keys_context(
     point_in_time: PointInTimePreview,
 ) -> dict[str, Any]:
     selection = KeySelection(prefix=prefix)
-    context = choices_context(request, point_key_problems(selection))
+    problems = (*point_key_problems(selection), *point_in_time.cautions)
+    context = choices_context(request, problems)
     counted = count_selected_keys(
         get_actor(request), cluster.name, point_in_time, selection
     )
