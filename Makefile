@@ -24,26 +24,8 @@ stop: $(PRODUCT) ## stop the panel; members keep running
 demo-clean: $(PRODUCT) ## remove the cluster of `make demo`, then stop the panel
 	@exec $(UP) demo-clean
 
-# The test bed pins the modules of each release, and lists its programs as Go tools. The
-# result goes beside the downloaded releases; `.keep` exempts it from their expiry.
-ETCD_VERSION = $(notdir $(lastword $(sort $(wildcard tests/testbed/etcd/*))))
-ETCD_MODULE = tests/testbed/etcd/$(ETCD_VERSION)
-PRINT_HOME = from etcdpanel.home import from_environment; home = from_environment(); home.create(); print(home.path)
 etcd: $(PRODUCT) ## build the newest etcd with Go, where it cannot be downloaded
-	@set -e; home=$$($(PYTHON) -c '$(PRINT_HOME)'); release=$$home/releases/$(ETCD_VERSION); \
-	if ! "$$release/etcd" --version >/dev/null 2>&1; then \
-	  cd $(ETCD_MODULE); export CGO_ENABLED=0 GOOS= GOARCH= GOWORK=off GOFLAGS=-mod=readonly; \
-	  if ! { command -v go && go list -m; } >/dev/null; then \
-	    echo "Building etcd $(ETCD_VERSION) needs Go $$(awk '$$1 == "go" { print $$2 }' go.mod) or newer on PATH."; \
-	    echo "Install it (https://go.dev/doc/install), or copy a release from another machine (docs/guides/offline.md)."; \
-	    exit 1; \
-	  fi; \
-	  echo "Building etcd $(ETCD_VERSION) (once; a few minutes) ..."; \
-	  mkdir -p "$$home/releases"; new=$$(mktemp -d "$$home/releases/.new-XXXXXX"); trap 'rm -rf "$$new"' EXIT; \
-	  go build -buildvcs=false -trimpath -ldflags '-s -w' -gcflags all=-dwarf=false -o "$$new/" tool; \
-	  mv "$$new/server" "$$new/etcd"; rm -rf "$$release"; mv "$$new" "$$release"; \
-	fi; \
-	touch "$$release/.keep"; echo "etcd $(ETCD_VERSION) is in $$release. New clusters of processes use it."
+	@exec $(UP).etcd_build
 
 # See docs/internals/testing.md. SUBJECT="backups tls" selects suites or files, and
 # RESUME=yes leaves out the tests that passed in the previous such run.

@@ -111,9 +111,11 @@ def get_help_or_version(name: str, args: list[str]) -> str:
     Does not load Django, so it works even with invalid settings.
     """
     if is_help_or_noun(args):
+        from clusters.core.printed_commands import with_program
         from etcdpanel.help_page import render_help
+        from etcdpanel.invocation import find_program
 
-        return render_help(name, args)
+        return with_program(render_help(name, args), find_program())
     # `manage.py --version` prints Django's version, as usual.
     if args in (["--version"], ["version"]) and name == "etcdpanel":
         from importlib.metadata import version

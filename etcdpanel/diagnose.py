@@ -2,6 +2,7 @@
 
 from django.conf import settings  # noqa: TID251 (it defines them)
 
+from etcdpanel.invocation import find_program
 from etcdpanel.management_utility import execute
 
 
@@ -18,6 +19,7 @@ def main(arguments: list[str], command: str = "diagnose") -> int:
         LANGUAGE_CODE="en",
         LANGUAGES=[("en", "English"), ("zh-hans", "Simplified Chinese")],
         LOGGING_CONFIG=None,
+        PANEL_COMMAND=find_program(),
         TIME_ZONE="UTC",
     )
     return execute(["etcdpanel", command, *arguments])

@@ -28,6 +28,11 @@ class Home:
         return self.path / "secret_key.previous"
 
     @property
+    def script(self) -> Path:
+        """The `etcdpanel` command for this home, where the PATH has none."""
+        return self.path / "bin/etcdpanel"
+
+    @property
     def lock(self) -> Path:
         return self.run / "lock"
 
@@ -105,11 +110,11 @@ def from_environment() -> Home:
     return Home(env.folder("ETCDPANEL_HOME", default=installation.default_home()))
 
 
-def write_private(path: Path, content: str) -> None:
+def write_private(path: Path, content: str, *, mode: int = 0o600) -> None:
     """Atomically and durably write a file that only its owner can read."""
     _make_folder(path.parent)
     temporary = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
-    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
     try:
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:
             file.write(content)

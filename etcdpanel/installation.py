@@ -39,15 +39,6 @@ def default_home() -> Path:
     return data / "etcdpanel"
 
 
-def format_invocation(command: str) -> str:
-    """Return the command line that runs `command` in this installation."""
-    if IS_PACKAGE:
-        return f"etcdpanel {command}"
-    if command in LAUNCHER_COMMANDS:
-        return f"make {command}"
-    return f".venv/bin/python manage.py {command}"
-
-
 def format_service_command(started_by: str, service: str) -> str:
     """Return the command that starts "worker" or "redis"; "" if it is not known."""
     if started_by == "compose":

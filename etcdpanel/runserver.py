@@ -17,7 +17,8 @@ from django.utils import autoreload
 
 from etcdpanel import env
 from etcdpanel import home as panel_home
-from etcdpanel.installation import ROOT, STARTED_BY_VARIABLE, format_invocation
+from etcdpanel.installation import ROOT, STARTED_BY_VARIABLE
+from etcdpanel.invocation import format_invocation
 from etcdpanel.up import listener, worker_broker
 from etcdpanel.up.console import LaunchError, print_error, say
 from etcdpanel.up.schema_check import is_migrated

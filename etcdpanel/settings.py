@@ -16,6 +16,7 @@ from etcdpanel import (
     env,
     home,
     installation,
+    invocation,
     logs,
     oidc_settings,
 )
@@ -69,6 +70,7 @@ PANEL_MEMORY_SOCKET = ""  # the fake backend's; only tests set it
 
 # How the panel was started, for the advice on its pages
 
+PANEL_COMMAND = invocation.find_program()
 PANEL_STARTED_BY = env.text(installation.STARTED_BY_VARIABLE)
 PANEL_WORKER_COMMAND = installation.format_service_command(PANEL_STARTED_BY, "worker")
 PANEL_REDIS_COMMAND = installation.format_service_command(PANEL_STARTED_BY, "redis")

@@ -3,7 +3,9 @@
 from argparse import REMAINDER, ArgumentParser, RawDescriptionHelpFormatter
 from collections.abc import Collection
 
+from clusters.core.printed_commands import with_program
 from etcdpanel.help_page import SERVER_COMMANDS, STANDALONE_COMMANDS, get_translator
+from etcdpanel.invocation import find_program
 from etcdpanel.up.__main__ import add_address_options
 
 _ETCDCTL_EXAMPLES = """\
@@ -63,7 +65,7 @@ def _new_parser(name: str, examples: str | None = None) -> ArgumentParser:
     return ArgumentParser(
         prog=f"etcdpanel {name}",
         description=summary and get_translator()(summary),
-        epilog=examples,
+        epilog=examples and with_program(examples, find_program()),
         formatter_class=RawDescriptionHelpFormatter,
         allow_abbrev=False,
     )

@@ -10,7 +10,9 @@ from clusters.core.command_lookup import (
     to_current_words,
 )
 from clusters.core.command_names import NOUNS, TOP_LEVEL, VERBS
+from clusters.core.printed_commands import with_program
 from etcdpanel.help_page import OWN_COMMANDS, get_translator
+from etcdpanel.invocation import find_program
 from etcdpanel.up.console import print_error
 
 MAX_SUGGESTIONS = 5
@@ -103,9 +105,11 @@ def report_unknown_command(
     is_pair = any(normalize_word(word) in NOUNS for word in words[:2])
     print_error(_("Unknown command: %s") % " ".join(words[: 1 + is_pair])[:100])
     if found := suggest_commands(words, others):
-        print_error(_("Did you mean %s?") % " / ".join(f"{program} {n}" for n in found))
+        lines = " / ".join(f"{program} {name}" for name in found)
+        print_error(_("Did you mean %s?") % with_program(lines, find_program()))
     page = noun if noun in NOUNS else "help"
-    print_error(_("More commands: %s") % f"{program} {page}")
+    more = with_program(f"{program} {page}", find_program())
+    print_error(_("More commands: %s") % more)
 
 
 def suggest_commands(words: Sequence[str], others: Iterable[str] = ()) -> list[str]:

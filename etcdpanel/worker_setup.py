@@ -10,7 +10,7 @@ from clusters.models import Host
 from etcdpanel import env
 from etcdpanel import home as panel_home
 from etcdpanel.home import NO_BROKER_URL
-from etcdpanel.installation import format_invocation
+from etcdpanel.invocation import format_invocation
 from etcdpanel.up import worker_broker
 from etcdpanel.up.lock import get_holder
 from etcdpanel.up.schema_check import is_migrated

@@ -42,6 +42,7 @@ from clusters.management.parser import (
     redact_usage_errors,
     redirect_messages,
 )
+from clusters.management.printed_commands import make_runnable
 from clusters.management.tables import shorten
 from clusters.management.terminal.current import current_terminal
 from clusters.management.terminal.interface import Terminal
@@ -205,7 +206,8 @@ class PanelCommand(EntryPoint, BaseCommand):
                 accept_cluster_argument(parser, get_module(subcommand))
                 prepare_arguments(parser, partial(split_lists, parser))
             lines = [f"  {parser.prog} {arguments}".rstrip() for arguments in examples]
-            parser.epilog = "\n".join([_("Examples:"), *lines]) if lines else None
+            epilog = make_runnable("\n".join([_("Examples:"), *lines]))
+            parser.epilog = epilog if lines else None
         return parser
 
     def add_base_argument(self, parser: Any, *args: Any, **kwargs: Any) -> None:
@@ -271,15 +273,21 @@ class PanelCommand(EntryPoint, BaseCommand):
     # Output
 
     def print_line(self, line: str = "") -> None:
+        """Print a message. Its command lines name the program as the user runs it."""
+        self.stdout.write(make_runnable(line))
+
+    def print_data(self, line: str) -> None:
+        """Print a line with a key's value or from a log, unchanged."""
         self.stdout.write(line)
 
     def print_table(self, lines: Iterable[str]) -> None:
         """Print lines, truncated to the terminal width only if stdout is a terminal."""
+        lines = map(make_runnable, lines)
         if self.stdout.isatty():
             columns = self.terminal.columns()
             lines = [shorten(line, columns) for line in lines]
         for line in lines:
-            self.print_line(line)
+            self.stdout.write(line)
 
     def ask(self, question: str) -> str:
         """Print a question and return the line that the user types."""
@@ -288,7 +296,7 @@ class PanelCommand(EntryPoint, BaseCommand):
         return self.terminal.read_line().strip()
 
     def print_error(self, line: str) -> None:
-        self.stderr.write(line)
+        self.stderr.write(make_runnable(line))
 
     def _print_warning(self, args: Namespace, warning: Problem) -> None:
         if not args.json:

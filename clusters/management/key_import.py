@@ -112,7 +112,7 @@ class KeyImportCommand(OperationStartCommand):
         # Only a dry run shows values, since the output of a script is often logged.
         for each in found.samples:
             value = json.dumps(each.value, ensure_ascii=False)
-            self.print_line(f"{each.key} = {value} ({each.size} B)")
+            self.print_data(f"{each.key} = {value} ({each.size} B)")
         self._print_summary(found)
         for problem in problems:
             self.print_line(f"{problem.code}: {translate(problem.text)}")

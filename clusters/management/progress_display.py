@@ -6,6 +6,7 @@ from typing import Protocol
 
 from django.utils import timezone
 
+from clusters.management.printed_commands import make_runnable
 from clusters.management.progress import ProgressDisplay
 from clusters.management.tables import membership_table, truncate
 from clusters.management.terminal.current import current_terminal
@@ -58,7 +59,7 @@ class LineDisplay:
             reason = (member.name, member.why)
             if member.why and member.why not in logged and reason not in self.explained:
                 self.explained.add(reason)
-                self.output.write(f"{member.name}: {member.notes[0]}")
+                self.output.write(make_runnable(f"{member.name}: {member.notes[0]}"))
         if lines:
             self.printed_at = time.monotonic()
         elif time.monotonic() - self.printed_at >= PERCENTAGE_SECONDS:
@@ -73,7 +74,7 @@ class LineDisplay:
             self.output.write(f"[{self.done}/{progress.steps_total}] {at} {running}")
 
     def note(self, message: str) -> None:
-        self.output.write(message)
+        self.output.write(make_runnable(message))
         self.output.flush()
 
     def end(self) -> None:
@@ -99,7 +100,7 @@ class BarDisplay:
         self.output.flush()
 
     def note(self, message: str) -> None:
-        self.output.write(f"{self._erase()}{message}")
+        self.output.write(f"{self._erase()}{make_runnable(message)}")
 
     def end(self) -> None:
         self.output.write(self._erase(), ending="")
@@ -142,4 +143,5 @@ def _percentage(progress: Mapping[str, object]) -> str:
 
 
 def _format_line(line: EventLine) -> str:
-    return f"{line.at:%H:%M:%S} {_LEVEL_PREFIXES.get(line.level, '')}{line.message}"
+    prefix = _LEVEL_PREFIXES.get(line.level, "")
+    return f"{line.at:%H:%M:%S} {prefix}{make_runnable(line.message)}"

@@ -21,6 +21,7 @@ from clusters.queries.lookup import find_history
 from clusters.queries.message_commands import get_marks
 from clusters.queries.message_times import marking_times
 from clusters.queries.texts import translate
+from clusters.web.printed_commands import make_runnable
 
 _FOR_PROGRAMS = frozenset({"api", "healthz", "metrics", "new"})
 _TAG = re.compile(r"(<(/?)([a-z][a-z0-9]*)[^>]*>)")
@@ -41,18 +42,21 @@ class MarkMessages:
         is_page = section not in _FOR_PROGRAMS and "download" not in request.GET
         with marking_times(is_page=is_page):
             response = self.get_response(request)
-        if isinstance(response, HttpResponse) and (
-            get_marks()[0].encode() in response.content
-        ):
-            _render(request, response)
+        if isinstance(response, HttpResponse):
+            _render(request, response, is_page=is_page)
         return response
 
 
-def _render(request: HttpRequest, response: HttpResponse) -> None:
-    if response["Content-Type"].startswith("text/html"):
-        response.content = _render_marks(response.text, request)
-    else:
+def _render(request: HttpRequest, response: HttpResponse, *, is_page: bool) -> None:
+    is_marked = get_marks()[0].encode() in response.content
+    is_html = response.get("Content-Type", "").startswith("text/html")
+    if is_html and (is_marked or is_page):
+        page = _render_marks(response.text, request) if is_marked else response.text
+        response.content = make_runnable(page, request)
+    elif is_marked:
         response.content = _unmark(response.content.decode("latin-1")).encode("latin-1")
+    else:
+        return
     if "Content-Length" in response:
         response["Content-Length"] = len(response.content)
 

@@ -6,8 +6,10 @@ import re
 
 from clusters.core.command_lookup import get_old_name, is_help_or_noun, resolve_words
 from clusters.core.command_names import VERBS
+from clusters.core.printed_commands import with_program
 from etcdpanel import __version__
 from etcdpanel.installation import LOGIN_COMMANDS
+from etcdpanel.invocation import find_program
 from etcdpanel.remote.errors import INTERRUPTED, ClientError, usage_error
 from etcdpanel.remote.selection import (
     is_local_command,
@@ -28,7 +30,7 @@ def run_remotely(program: str, args: list[str]) -> int | None:
         from etcdpanel.help_page import render_help
 
         if page := render_help(program, rest):
-            say(page.rstrip())
+            say(with_program(page.rstrip(), find_program()))
             return 0
     if rest[:1] == ["help"] and rest[1:] and not rest[1].startswith("-"):
         rest = [resolve_words(rest[1:])[0], "--help"]
@@ -91,7 +93,7 @@ def _report(error: ClientError, *, as_json: bool, command: str = "") -> None:
         say(json.dumps({**body, "errors": {}}, indent=2))
         return
     for line in filter(None, (error.detail, advice)):
-        print_error(line)
+        print_error(with_program(line, find_program()))
 
 
 def _report_unknown(program: str, words: list[str]) -> None:

@@ -12,10 +12,12 @@ from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
+from clusters.core.etcd.releases import Advisory, get_data_loss_bugs, known_version
+from clusters.core.provisioning.default_release import keep_safest
 from etcdpanel import home as panel_home
 from etcdpanel.home import ROOT, Home, write_private
-from etcdpanel.installation import IS_PACKAGE, format_invocation
-from etcdpanel.up import background, lock
+from etcdpanel.invocation import format_invocation
+from etcdpanel.up import background, etcd_build, lock
 from etcdpanel.up.api_client import ApiClient, Json
 from etcdpanel.up.child import python_command
 from etcdpanel.up.console import LaunchError, ProgressBar, format_table, say
@@ -24,8 +26,6 @@ from etcdpanel.up.run import print_home, print_login
 
 NAME = "demo"
 SIZE = 3
-# These corrupt data when members are killed; the packaged etcd is one of them.
-CORRUPTING_VERSIONS = {"3.5.0", "3.5.1", "3.5.2"}
 # A worker starts in seconds, except on a busy machine.
 HOSTS_SECONDS = 180.0
 OPERATION_SECONDS = 900.0
@@ -42,7 +42,7 @@ def demo() -> None:
         say(f"The cluster {NAME} already exists.")
     else:
         wait_for_built_etcd(api, home)
-        create(api)
+        create(api, home)
     print_cluster(api)
 
 
@@ -52,7 +52,7 @@ def clean() -> None:
     api = ApiClient(*ensure_panel(home))
     if cluster_exists_when_idle(api):
         say(f"Deleting the cluster {NAME}.")
-        path = f"/clusters/{NAME}/?confirm={NAME}"
+        path = f"/clusters/{NAME}/?confirm={NAME}&snapshot=false"
         follow_operation(api, api.call("DELETE", path)["operation"])
     else:
         say(f"There is no cluster {NAME}.")
@@ -115,7 +115,7 @@ def cluster_exists_when_idle(api: ApiClient) -> bool:
     return True
 
 
-def create(api: ApiClient) -> None:
+def create(api: ApiClient, home: Home) -> None:
     """Create the cluster on the first host that works, explaining each one skipped."""
     # Containers first, except on Podman, which is only partly tested.
     hosts = sorted(
@@ -127,7 +127,7 @@ def create(api: ApiClient) -> None:
             say(f"Not on {host['name']}: {host['reason']} {host['cure']}".rstrip())
             continue
         try:
-            create_on(api, host)
+            create_on(api, host, home)
         except LaunchError as error:
             if not any(other["usable"] for other in hosts[number + 1 :]):
                 raise
@@ -137,22 +137,31 @@ def create(api: ApiClient) -> None:
     raise LaunchError("No host can run etcd; see the messages above.")
 
 
-def create_on(api: ApiClient, host: Json) -> None:
-    """Use the newest release if it downloads quickly, otherwise the installed one."""
+def create_on(api: ApiClient, host: Json, home: Home) -> None:
+    """Use the newest release if it downloads quickly, otherwise a safe installed one.
+
+    Without a safe one, build the newest. An unsafe release is the last resort.
+    """
     newest = version_to_download(host)
-    if newest:
-        try:
-            create_cluster(api, host, newest, FETCH_SECONDS)
-        except LaunchError as error:
-            say(f"Not with etcd {newest}: {error}")
-        else:
-            return
-    create_cluster(api, host, fallback_version(host))
+    if not newest:
+        create_cluster(api, host, host["default_version"])
+        return
+    installed = safest_installed(host)
+    try:
+        create_cluster(api, host, newest, FETCH_SECONDS if installed else 0.0)
+    except LaunchError as error:
+        say(f"Not with etcd {newest}: {error}")
+        is_safe = installed and not list_data_loss_bugs(installed)
+        if not is_safe and etcd_build.build_once(home):
+            installed = etcd_build.VERSION
+        if not installed:
+            raise
+        create_cluster(api, host, installed)
 
 
 def version_to_download(host: Json) -> str:
     """Return the newest release if a process host has only others; otherwise ""."""
-    if host["kind"] != "process" or not host["versions"]:
+    if host["kind"] != "process":
         return ""
     if host["default_version"] not in host["versions"]:
         return str(host["default_version"])
@@ -160,26 +169,31 @@ def version_to_download(host: Json) -> str:
     return "" if newest in host["versions"] else newest
 
 
-def fallback_version(host: Json) -> str:
-    """Return the host's default, unless that is the download which has failed."""
-    has_failed = host["default_version"] == version_to_download(host)
-    return str(host["versions"][0] if has_failed else host["default_version"])
+def safest_installed(host: Json) -> str:
+    versions = [
+        version for text in host["versions"] if (version := known_version(text))
+    ]
+    return str(max(keep_safest(versions), default=""))
+
+
+def list_data_loss_bugs(version: str) -> list[Advisory]:
+    known = known_version(version)
+    return get_data_loss_bugs(known) if known else []
 
 
 def create_cluster(
     api: ApiClient, host: Json, version: str, fetch_seconds: float = 0.0
 ) -> None:
-    accept = ["release_corrupting"] if version in CORRUPTING_VERSIONS else []
+    bugs = list_data_loss_bugs(version)
     runtime = "containers" if host["kind"] == "docker" else "processes of this machine"
     say(f"Creating {NAME}: {SIZE} members of etcd {version} as {runtime}.")
-    if accept:
+    if bugs:
         say(
-            f"  etcd {version} is the newest one installed, and it can corrupt data:"
+            f"  No safer etcd than {version} is installed, and it can corrupt data:"
             " use it to try things out, not for data you need."
         )
-        if host["kind"] == "process" and not IS_PACKAGE:
-            say("  To use a current etcd, built with Go: make etcd demo-clean demo")
-    say("  It has no TLS: any program or web page on this machine can reach its keys.")
+        if host["kind"] == "process" and (advice := etcd_build.format_advice()):
+            say(f"  To use a current etcd, built with Go: {advice}")
     body = {
         "name": NAME,
         "size": SIZE,
@@ -187,7 +201,7 @@ def create_cluster(
         "bootstrap": "static",
         "hosts": [host["name"]],
         "tls": False,
-        "accept": accept,
+        "accept": [bug.code for bug in bugs if bug.must_accept],
     }
     operation = api.call("POST", "/clusters/", body)["operation"]
     if fetch_seconds:
@@ -307,6 +321,8 @@ def print_cluster(api: ApiClient) -> None:
     say(f"\n{format_table([HEADING, *(member_row(member) for member in members)])}\n")
     health = cluster["verdict"]
     say(" ".join(filter(None, (health.get("what"), health["why"], health["do"]))))
+    if "https://" not in cluster["etcdctl"]:
+        say("It has no TLS: any program or web page on this machine can reach it.")
     say(f"  open it          http://{api.server}/clusters/{NAME}/")
     say(f"  ask etcd         {runnable_etcdctl(cluster['etcdctl'])}")
     say(f"  stop the panel   {format_invocation('stop')}  (members keep running)")

@@ -4,7 +4,7 @@ import errno
 import os
 import socket
 
-from etcdpanel.installation import format_invocation
+from etcdpanel.invocation import format_start
 from etcdpanel.up.console import LaunchError
 
 EXIT_PORT_TAKEN = 4
@@ -30,7 +30,7 @@ def explain_bind_error(
         return (
             f"Port {port} on {bind} is taken{describe_port_owner(port)}.\n"
             f"Stop it, or choose another port: "
-            f"ETCDPANEL_PORT={port + 1} {format_invocation(command)}"
+            f"ETCDPANEL_PORT={port + 1} {format_start(command)}"
         )
     if error.errno == errno.EACCES:
         return f"Port {port} needs root. Choose one above 1023 with ETCDPANEL_PORT."

@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from etcdpanel.home import Home
-from etcdpanel.installation import format_invocation
+from etcdpanel.invocation import format_invocation, format_start
 from etcdpanel.up.console import LaunchError
 
 EXIT_ALREADY_RUNNING = 3
@@ -77,5 +77,5 @@ def already_running_message(home: Home) -> str:
         f"Another panel runs on {home.path}: pid {found.pid}, {found.address}.\n"
         f"Use that one, stop it with `{format_invocation('stop')}`, "
         "or give this one its own home: "
-        f"ETCDPANEL_HOME=/another/folder ETCDPANEL_PORT=8001 {format_invocation('run')}"
+        f"ETCDPANEL_HOME=/another/folder ETCDPANEL_PORT=8001 {format_start('run')}"
     )

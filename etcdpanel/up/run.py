@@ -2,6 +2,7 @@
 
 import json
 import os
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 from typing import Any
 
@@ -9,7 +10,8 @@ from etcdpanel import env
 from etcdpanel import home as panel_home
 from etcdpanel.broker_support import unsupported_broker_warning
 from etcdpanel.home import Home
-from etcdpanel.installation import IS_CONTAINER, format_invocation
+from etcdpanel.installation import IS_CONTAINER
+from etcdpanel.invocation import format_invocation, write_script
 from etcdpanel.up import broker, listener, process_specs
 from etcdpanel.up.child import last_lines
 from etcdpanel.up.console import LaunchError, print_error, say
@@ -55,6 +57,8 @@ class Launcher:
         self.supervisor = Supervisor(self.home, self.wake)
 
     def start(self) -> StartupInfo:
+        with suppress(OSError):  # a full disk must not keep the panel from starting
+            write_script(self.home)
         if not (broker_url := env.secret("ETCDPANEL_REDIS_URL")):
             self.start_broker()
         elif warning := unsupported_broker_warning(broker_url):
@@ -175,6 +179,7 @@ def print_banner(info: StartupInfo, launcher: Launcher) -> None:
 
 def print_home(home: Home) -> None:
     say(f"  home   {home.path} (logs in {home.logs})")
+    say(f"  shell  {format_invocation('status')}")
 
 
 def print_login(info: dict[str, Any]) -> None:

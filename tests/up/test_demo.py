@@ -2,13 +2,15 @@
 
 import subprocess
 import sysconfig
+from pathlib import Path
 
 import pytest
 
 from etcdpanel.home import Home
-from etcdpanel.up import demo
+from etcdpanel.up import demo, etcd_build
 from etcdpanel.up.console import LaunchError
 
+HOME = Home(Path("/nonexistent"))
 DOCKER = {
     "name": "docker",
     "kind": "docker",
@@ -65,7 +67,7 @@ class FakeApi:
 def test_docker_comes_first(capsys):
     api = FakeApi(LOCAL, DOCKER)
 
-    demo.create(api)
+    demo.create(api, HOME)
 
     assert [body["hosts"] for body in api.asked] == [["docker"]]
     assert "3 members of etcd 3.7.4 as containers" in capsys.readouterr().out
@@ -75,7 +77,7 @@ def test_without_docker_it_reports_why_and_uses_processes(capsys):
     absent = {**DOCKER, "usable": False, "reason": "No socket.", "cure": "Start it."}
     api = FakeApi(LOCAL, absent)
 
-    demo.create(api)
+    demo.create(api, HOME)
 
     assert [body["hosts"] for body in api.asked] == [["local"]]
     assert "Not on docker: No socket. Start it." in capsys.readouterr().out
@@ -84,20 +86,20 @@ def test_without_docker_it_reports_why_and_uses_processes(capsys):
 def test_corrupting_release_is_accepted_with_a_warning(capsys):
     api = FakeApi(LOCAL)
 
-    demo.create(api)
+    demo.create(api, HOME)
 
     assert api.asked[0]["accept"] == ["release_corrupting"]
     output = capsys.readouterr().out
     assert "it can corrupt data" in output
-    assert "make etcd" in output
+    assert " etcd demo-clean demo" in output
 
 
 def test_a_good_release_needs_no_accepting(capsys):
     api = FakeApi({**LOCAL, "default_version": "3.6.17", "versions": ["3.6.17"]})
 
-    demo.create(api)
+    demo.create(api, HOME)
 
-    assert api.asked[0]["accept"] == []
+    assert (api.asked[0]["accept"], api.asked[0]["tls"]) == ([], False)
     assert "corrupt" not in capsys.readouterr().out
 
 
@@ -148,22 +150,47 @@ def test_processes_get_the_newest_release_if_it_downloads_quickly(
     monkeypatch.setattr(demo, "FETCH_SECONDS", 0.1)
     api = FakeDownloadApi(pull, default)
 
-    demo.create(api)
+    demo.create(api, HOME)
 
     assert [body["version"] for body in api.asked] == versions
     assert why in capsys.readouterr().out
 
 
-def test_download_is_not_optional_when_no_etcd_is_installed():
-    bare = {**FETCHING, "versions": [], "default_version": "3.7.4"}
-    assert demo.version_to_download(FETCHING) == "3.7.4"
-    assert demo.version_to_download(bare) == ""
+@pytest.mark.parametrize(
+    ("installed", "is_built", "version"),
+    [
+        (["3.5.1"], True, "3.7.4"),
+        ([], True, "3.7.4"),
+        (["3.6.4", "3.5.1"], True, "3.7.4"),
+        (["3.5.1"], False, "3.5.1"),
+        (["3.5.1", "3.4.23"], False, "3.4.23"),
+        (["3.6.4", "3.5.36"], True, "3.5.36"),
+    ],
+)
+def test_a_failed_download_is_built_unless_a_safe_release_is_installed(
+    monkeypatch, installed, is_built, version
+):
+    created = []
+
+    def create_cluster(api, host, version, fetch_seconds=0.0):
+        created.append((version, fetch_seconds))
+        if len(created) == 1:
+            raise LaunchError("No way out.")
+
+    monkeypatch.setattr(demo, "create_cluster", create_cluster)
+    monkeypatch.setattr(etcd_build, "build_once", lambda home: is_built)
+    host = {**FETCHING, "versions": installed, "default_version": "3.7.4"}
+
+    demo.create(FakeApi(host), HOME)
+
+    # Without an installed release, the download has no time limit.
+    assert created == [("3.7.4", demo.FETCH_SECONDS if installed else 0), (version, 0)]
 
 
 def test_docker_failure_falls_back_to_processes(capsys):
     api = FakeApi(LOCAL, DOCKER, fails=("docker",))
 
-    demo.create(api)
+    demo.create(api, HOME)
 
     assert [body["hosts"] for body in api.asked] == [["docker"], ["local"]]
     output = capsys.readouterr().out
@@ -174,7 +201,7 @@ def test_failure_on_the_last_host_includes_its_log():
     api = FakeApi(LOCAL, fails=("local",))
 
     with pytest.raises(LaunchError, match=r"No such image\. Name another\.") as caught:
-        demo.create(api)
+        demo.create(api, HOME)
 
     assert caught.value.evidence == ("create member etcd1", "it was refused")
 
@@ -183,7 +210,7 @@ def test_no_usable_host_is_an_error():
     api = FakeApi({**LOCAL, "usable": False, "reason": "No etcd.", "cure": "Get one."})
 
     with pytest.raises(LaunchError, match="No host can run etcd"):
-        demo.create(api)
+        demo.create(api, HOME)
 
 
 def test_demo_waits_until_every_host_is_checked():

@@ -1,4 +1,4 @@
-"""The data folder and suggested commands of a checkout and an installed package."""
+"""The data folder of a checkout and an installed package."""
 
 from pathlib import Path
 
@@ -21,7 +21,6 @@ def test_a_checkout_keeps_its_data_beside_the_code(monkeypatch):
     monkeypatch.delenv("ETCDPANEL_HOME")
 
     assert home.from_environment().path == ROOT / "var"
-    assert installation.format_invocation("stop") == "make stop"
 
 
 @pytest.mark.usefixtures("package")
@@ -39,7 +38,6 @@ def test_package_uses_the_user_data_directory(monkeypatch, platform, data, folde
     monkeypatch.setenv("XDG_DATA_HOME", data)
 
     assert home.from_environment().path == Path(folder)
-    assert installation.format_invocation("stop") == "etcdpanel stop"
 
 
 @pytest.mark.usefixtures("package")

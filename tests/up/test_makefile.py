@@ -1,13 +1,11 @@
-import re
 import shutil
 import subprocess
 
 import pytest
 
-from clusters.core.etcd.releases import NEWEST
 from etcdpanel.home import ROOT
 
-TOOLS = ("make", "awk", "sh", "uname", "touch", "mkdir", "mktemp", "mv", "rm")
+TOOLS = ("make", "awk", "sh", "uname", "touch", "mkdir")
 
 
 @pytest.fixture
@@ -103,39 +101,9 @@ def test_uv_is_used_if_installed(bare):
     assert not (bare / ".venv/.installed-requirements").exists()
 
 
-@pytest.fixture
-def releases(bare):
-    """Prepare for `make etcd`, and return the folder of the home's releases."""
-    shutil.copytree(ROOT / "tests/testbed/etcd", bare / "tests/testbed/etcd")
+def test_etcd_runs_the_build_that_the_demo_uses(bare):
     (bare / ".venv/bin").mkdir(parents=True)
-    program(bare, "../.venv/bin/python", f"echo '{bare}/my home'")
+    program(bare, "../.venv/bin/python", 'echo "python $*"')
     (bare / ".venv/.installed-requirements").touch()
-    return bare / "my home/releases"
 
-
-@pytest.mark.parametrize("has_old_go", [False, True])
-def test_etcd_names_the_go_that_it_needs(bare, releases, has_old_go):
-    if has_old_go:
-        program(bare, "go", "exit 1")
-
-    done = make(bare, "etcd")
-
-    assert done.returncode != 0
-    assert re.search(rf"etcd {NEWEST} needs Go 1\.\d+", done.stdout)
-    assert not releases.exists()
-
-
-def test_a_failed_build_leaves_nothing(bare, releases):
-    program(bare, "go", '[ "$1" = list ]')
-
-    assert make(bare, "etcd").returncode != 0
-    assert list(releases.iterdir()) == []
-
-
-def test_an_installed_release_is_kept_instead_of_being_built(bare, releases):
-    folder = releases / str(NEWEST)
-    folder.mkdir(parents=True)
-    program(bare, folder / "etcd", "exit 0")
-
-    assert make(bare, "etcd").returncode == 0
-    assert (folder / ".keep").exists()
+    assert make(bare, "etcd").stdout == "python -m etcdpanel.up.etcd_build\n"

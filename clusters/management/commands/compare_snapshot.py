@@ -111,7 +111,7 @@ class Command(PanelCommand):
         self.print_line("--- " + _("cluster, revision %s") % found.revision)
         self.print_line("+++ " + _("snapshot"))
         for line in found.lines:
-            self.print_line("".join(map(_escape, line)))
+            self.print_data("".join(map(_escape, line)))
         if found.is_truncated:
             self.print_error(_("The diff is incomplete because the value is long."))
 

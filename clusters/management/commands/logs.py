@@ -134,7 +134,7 @@ class Command(PanelCommand):
         )
         for item in items:
             if isinstance(item, MemberLine):
-                self.print_line(_to_json(item) if args.json else _format(item, width))
+                self.print_data(_to_json(item) if args.json else _format(item, width))
             else:
                 self.stdout.flush()  # both streams may go to one file
                 self._print_notice(args, item)

@@ -15,6 +15,7 @@ from clusters.core.errors import field_error
 from clusters.core.migration.results import Conflict, KeySide
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.printed_commands import make_runnable
 
 
 class Command(PanelCommand):
@@ -54,7 +55,7 @@ class Command(PanelCommand):
         if args.json:
             self.print_json(asdict(found))
         for line in () if args.json else self._describe(args, found):
-            self.print_line(line)
+            self.print_data(line)
         return ExitCode.DONE
 
     def _decide(self, args: Namespace) -> None:
@@ -83,12 +84,12 @@ class Command(PanelCommand):
         words = ["--fingerprint", found.fingerprint]
         subject = ["--", args.name, shlex.quote(args.key)]
         line = self.command_line("resolve_late_write", "--keep", *words, *subject)
-        yield _("To keep the target's keys: %s") % line
+        yield _("To keep the target's keys: %s") % make_runnable(line)
         if not found.is_complete:
             yield _("Some keys of this transaction are not listed.")
             return
         line = self.command_line("resolve_late_write", "--overwrite", *words, *subject)
-        yield _("To overwrite them: %s") % line
+        yield _("To overwrite them: %s") % make_runnable(line)
 
 
 def _describe_side(side: KeySide | None) -> str:

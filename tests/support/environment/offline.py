@@ -12,6 +12,10 @@ OFFLINE = {
     "ETCDPANEL_ETCD_IMAGE": REPOSITORY,
     "ETCDPANEL_DNS_IMAGE": f"{CLOSED}/coredns/coredns:1.15.0",
     "ETCDPANEL_PUBLIC_DISCOVERY_URL": f"http://{CLOSED}",
+    # The demo builds no etcd, which takes minutes and can download Go modules.
+    "ETCDPANEL_BUILD_ETCD": "False",
+    # Printed lines are the same wherever the checkout and the home are.
+    "ETCDPANEL_COMMAND": "etcdpanel",
 }
 # In case a test uses the machine's identity outside the namespace of tests/cloud.
 NO_METADATA = {
