@@ -26,7 +26,12 @@ from clusters.admin.columns import created_column, status_column
 from clusters.admin.deletion import confirm_many, confirm_one
 from clusters.admin.form_errors import ActionModelAdmin
 from clusters.admin.links import row_link
-from clusters.admin.readonly import StatusFilter, ValuesFilter, format_json
+from clusters.admin.readonly import (
+    HostKindFilter,
+    StatusFilter,
+    ValuesFilter,
+    format_json,
+)
 from clusters.admin.redirects import action_links, cluster_page_action, page_link
 from clusters.core.errors import NotFoundError
 from clusters.core.external.metrics_urls import format_metrics_urls
@@ -142,7 +147,7 @@ class ClusterAdmin(ActionModelAdmin):
     )
     list_filter = (
         StatusFilter,
-        "host_kind",
+        ("host_kind", HostKindFilter),
         "version",
         "bootstrap",
         ("serves", ValuesFilter),

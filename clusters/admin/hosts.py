@@ -20,7 +20,7 @@ from django.utils.translation import gettext_lazy as _
 from clusters.actions import accept_engine
 from clusters.admin.action_helpers import get_actor, row_action
 from clusters.admin.links import list_link, row_link
-from clusters.admin.readonly import StatusFilter, format_stored_text
+from clusters.admin.readonly import HostKindFilter, StatusFilter, format_stored_text
 from clusters.core.errors import BackendError
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.systemd_layout import volumes_dir
@@ -96,7 +96,7 @@ class HostAdmin(admin.ModelAdmin):
 
     form = HostForm
     list_display = ("name", "usable", "kind", "address", "member_count", "created_at")
-    list_filter = ("kind", StatusFilter)
+    list_filter = (("kind", HostKindFilter), StatusFilter)
     search_fields = ("name", "address")
     actions = ("accept_engine",)
     fields = ("name", "address", "image_repository")

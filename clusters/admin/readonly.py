@@ -4,6 +4,7 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any
+from urllib.parse import urlencode
 
 from django.contrib import admin
 from django.db.models import Model, QuerySet
@@ -14,6 +15,7 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.spec import HostKind
 from clusters.queries.codes import translate_code
 from clusters.queries.texts import showing_details, translate_stored
 
@@ -70,6 +72,16 @@ class ValuesFilter(admin.AllValuesFieldListFilter):
         for choice in super().choices(changelist):
             name, space, count = str(choice["display"]).partition(" (")
             yield {**choice, "display": f"{name or gettext('none')}{space}{count}"}
+
+
+class HostKindFilter(admin.ChoicesFieldListFilter):
+    """Filter by the kind of host, without the simulated one of the tests."""
+
+    def choices(self, changelist: Any) -> Iterator[Any]:
+        simulated = urlencode({self.lookup_kwarg: HostKind.MEMORY.value})
+        for choice in super().choices(changelist):
+            if simulated not in choice["query_string"]:
+                yield choice
 
 
 def status_label(status: str) -> str:

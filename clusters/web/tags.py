@@ -13,6 +13,7 @@ from django.utils.html import format_html, format_html_join
 from django.utils.safestring import SafeString
 from django.utils.translation import get_language, gettext
 
+from clusters.core.compose.addresses import PEER_URLS_KEY
 from clusters.core.etcd.flag_releases import option_flags
 from clusters.core.etcd.topology import failures_survived, quorum
 from clusters.core.health.diagnosis.log_lines import LogLine, read_lines
@@ -20,6 +21,7 @@ from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.reconfiguration.upgrades import default_upgrade_target
 from clusters.queries.accounts import ROLES
 from clusters.queries.alerts.listing import AlertCounts, alert_counts
+from clusters.queries.compose.import_preview import ImportLine
 from clusters.queries.exports import Export
 from clusters.queries.health.summaries import HealthSummaryView
 from clusters.queries.outages import (
@@ -455,3 +457,12 @@ def page_language() -> str:
     """Return the active language as a tag for the HTML `lang` attribute."""
     code = get_language() or "en"
     return {"zh-hans": "zh-Hans"}.get(code, code)
+
+
+@register.simple_tag
+def split_id_notes(lines: Iterable[ImportLine]) -> dict[str, list[ImportLine]]:
+    """Separate an import's notes about member IDs, which matter most, from the rest."""
+    groups: dict[str, list[ImportLine]] = {"ids": [], "others": []}
+    for line in lines:
+        groups["ids" if line.place.endswith(PEER_URLS_KEY) else "others"].append(line)
+    return groups

@@ -23,6 +23,8 @@ from clusters.core.spec import (
 from clusters.core.text import Text, say
 
 Bodies = Mapping[str, Mapping[str, object]]
+# The key of the notes about member IDs
+PEER_URLS_KEY = "--initial-advertise-peer-urls"
 _ADVERTISED = "advertise_client_urls"
 _PORT = re.compile(r"[0-9]{1,5}")
 
@@ -45,7 +47,7 @@ def note_addresses(
                 service, "initial_advertise_peer_urls"
             )
             url = _url(host, PEER_PORT, ports, _port_at(ports.peer, index), notes)
-            _note_peer_url(service.name, [*old], url, notes)
+            _note_peer_url(service.name, [*old], url, host, notes)
 
 
 def read_advertised_hosts(
@@ -183,9 +185,17 @@ def _note_names(
 
 
 def _note_peer_url(
-    service: str, old: list[str], url: Text | str, notes: ImportNotes
+    service: str, old: list[str], url: Text | str, host: str, notes: ImportNotes
 ) -> None:
     if not old or old == [str(url)]:
+        return
+    if old == [f"{notes.scheme}://{host}:{PEER_PORT}"]:  # the URL of a container
+        text = say(
+            "The members get other IDs than in the file: IDs derive from the peer "
+            "URLs, and processes cannot use the services' names in them. On a "
+            "Docker host, they keep their IDs."
+        )
+        notes.note_changed(service, PEER_URLS_KEY, text)
         return
     text = say(
         "Its peer URL is {url}, not {old}, so its member ID differs from the one in "
@@ -193,7 +203,7 @@ def _note_peer_url(
         url=url,
         old=quote_value(old),
     )
-    notes.note_changed(service, "--initial-advertise-peer-urls", text)
+    notes.note_changed(service, PEER_URLS_KEY, text)
 
 
 def _port_at(ports: Sequence[int], index: int) -> int:

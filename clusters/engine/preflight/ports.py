@@ -90,7 +90,8 @@ def port_in_use_finding(host: str, port: int, holder: str) -> PreflightResult:
             who=holder or say("another program"),
         ),
         advice=say(
-            "Choose other ports in the advanced settings, or stop that program."
+            "Stop that program, or choose other ports. For an import, change them in "
+            "the Compose file."
         ),
         host=host,
     )

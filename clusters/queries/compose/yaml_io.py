@@ -24,6 +24,21 @@ _PLAIN_KEY = re.compile(r"[a-z][a-z0-9_-]*")
 _YAML_KEYWORDS = frozenset(
     {"y", "n", "yes", "no", "on", "off", "true", "false", "null"}
 )
+# By words of the parser's message
+_ADVICE = (
+    ("quoted scalar", say("Close the quotes, and double any backslash within them.")),
+    ("a flow ", say("Close each bracket and brace at or above this line.")),
+    ("for merging", say("After <<, name a mapping or a list of mappings.")),
+    ("another document", say("Keep one document: remove the line with ---.")),
+    (
+        "mapping values are not allowed",
+        say("Check this line's indentation, and quote any value with “: ” in it."),
+    ),
+)
+_USUAL_ADVICE = say(
+    "Check the indentation here and in the line above, and that a colon and a space "
+    "follow each key."
+)
 
 
 def load_compose(text: str, repository: str = "") -> dict[str, Any]:
@@ -77,7 +92,15 @@ def _describe_error(text: str, error: yaml.MarkedYAMLError) -> Text:
     line = (text.split("\n")[mark.line :] or [""])[0] if mark else ""
     if "\t" in line[: len(line) - len(line.lstrip())]:
         raise_line_error(mark.line, TAB_INDENT_ERROR)
-    return with_position(mark, quote(str(error.problem or error.context), 200))
+    problem = str(error.problem or error.context)
+    found = f"{error.context} {problem}"
+    advice = next((hint for words, hint in _ADVICE if words in found), _USUAL_ADVICE)
+    reason = say(
+        "This is not valid YAML. {advice} (The parser reports: {problem})",
+        advice=advice,
+        problem=quote(problem, 200),
+    )
+    return with_position(mark, reason)
 
 
 class _Dumper(yaml.SafeDumper):

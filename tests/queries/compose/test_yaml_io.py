@@ -14,6 +14,8 @@ from clusters.queries.compose.yaml_io import (
 
 pytestmark = pytest.mark.quick
 
+INVALID = "This is not valid YAML."
+
 
 def read_error(text):
     with pytest.raises(SpecError) as error:
@@ -102,22 +104,29 @@ def test_json_is_read_too():
 @pytest.mark.parametrize(
     ("text", "expected_error"),
     [
-        ("a: [", "compose_not_yaml: Line 1, column 5: expected the node content, but"),
+        ("a: [", f"compose_not_yaml: Line 1, column 5: {INVALID} Close each bracket"),
         ("a:\n\tb: 1", "compose_not_yaml: Line 2: Indented with a tab. YAML"),
         ("a: b\n  \tc: d", "compose_not_yaml: Line 2: Indented with a tab. YAML"),
         ("a:\n  - b\n\t- c", "compose_not_yaml: Line 3: Indented with a tab."),
         ("a: b\nc: x\ufffdy", "compose_not_yaml: Line 2: Not valid UTF-8. Save"),
-        ("a: b\nc: d: e", "compose_not_yaml: Line 2, column 5: mapping values are not"),
+        (
+            "a: b\nc: d: e",
+            f"compose_not_yaml: Line 2, column 5: {INVALID} Check this line",
+        ),
+        ('a: "b', f"compose_not_yaml: Line 1, column 6: {INVALID} Close the quotes"),
         ("a: 1\na: 2", "compose_not_yaml: Line 2, column 1: Duplicate key a"),
         ("? [x]\n: 1", "compose_not_yaml: Line 1, column 3: A key must be a string."),
         (
             "ok: 1\n\x00",
             "compose_not_yaml: Line 2 has a character that YAML does not allow.",
         ),
-        ("a: b\n---\nc: d", "compose_not_yaml: Line 2, column 1: but found another"),
+        (
+            "a: b\n---\nc: d",
+            f"compose_not_yaml: Line 2, column 1: {INVALID} Keep one document",
+        ),
         ("a: *x", "compose_not_yaml: Line 1, column 4: The alias *x has no anchor"),
         ("a: &x [*x]", "compose_not_yaml: Line 1, column 8: The alias *x has no"),
-        ("a: {<<: 5}", "compose_not_yaml: Line 1, column 9: expected a mapping or"),
+        ("a: {<<: 5}", f"compose_not_yaml: Line 1, column 9: {INVALID} After <<"),
         (
             "- a",
             "compose_invalid: This is not a Compose file: it is not a YAML mapping.",
