@@ -38,6 +38,7 @@ from clusters.core.errors import ConflictError
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind
 from clusters.core.provisioning.dependents import DISCONNECT, advise_disconnect
+from clusters.core.provisioning.final_snapshot import decode_choice
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import BY_REGISTRY
 from clusters.core.text import say
@@ -146,11 +147,11 @@ def _resubmit(
 
 def _remove_again(actor: Actor, old: Operation, *, snapshot: bool) -> Operation:
     """Repeat a delete or a disconnect. A hand-over must never become a delete."""
-    name, wanted = old.cluster_name, snapshot and bool(old.request.get("copies_first"))
+    name, wanted = old.cluster_name, decode_choice(old.request) if snapshot else False
     accept = old.request.get("accept", ())
     if old.is_hand_over:
         return hand_over_cluster(
-            actor, name, confirm=name, snapshot=wanted, accept=accept
+            actor, name, confirm=name, snapshot=bool(wanted), accept=accept
         )
     _require_no_export(old)
     return delete_cluster(

@@ -155,7 +155,9 @@ def _request_deletion(
         cluster.name,
         confirm=form.cleaned_data[f"confirm_{cluster.pk}"],
         generation=form.cleaned_data[f"generation_{cluster.pk}"],
-        snapshot=form.cleaned_data[f"snapshot_{cluster.pk}"],
+        snapshot=form.removals[cluster].to_snapshot_choice(
+            is_ticked=form.cleaned_data[f"snapshot_{cluster.pk}"]
+        ),
         accept=form.cleaned_data[f"accept_{cluster.pk}"],
     )
     admin.log_deletions(request, Cluster.objects.filter(pk=cluster.pk))

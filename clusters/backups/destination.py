@@ -43,6 +43,7 @@ from clusters.backups.object_stores import (
     ListedFile,
     Store,
     list_folder_files,
+    make_private,
     open_bucket_store,
     open_folder_store,
     read_folder_file,
@@ -61,6 +62,7 @@ from clusters.core.backups.key_file import (
     marker_error,
 )
 from clusters.core.backups.manifest import KEY, Manifest
+from clusters.core.epochs import record_name
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.disk import list_subfolders, sync_folder, translate_os_errors
@@ -83,6 +85,10 @@ _OWN_FILE = re.compile(
     r"((?P<key>[^/]+/\d{4}-\d\d-\d\dT[\d-]{8}Z-r\d[-\w]*)"
     rf"\.(db|json)(\.age)?|{panel_archives.NAME.pattern})"
     r"(?P<unfinished>#\d+)?"
+)
+_OWN_TOP_FILE = re.compile(
+    rf"{re.escape(MARKER_FILE)}|{re.escape(KEY_FILE)}(\.replaced-[0-9a-f]+)?"
+    rf"|{record_name('[0-9a-f-]+')}\.json(\.age)?"
 )
 _COPY = re.compile(
     rf"(?!.*#\d+$)({_OWN_FILE.pattern}"
@@ -166,8 +172,8 @@ class SnapshotDestination:
                 say("The copies at this destination are not encrypted."),
                 code="place_open",
                 advice=say(
-                    "Add the destination without a passphrase, or choose another "
-                    "folder."
+                    "Remove the destination and add it with --no-encryption, or "
+                    '"encryption": false in REST. Or choose another folder.'
                 ),
             )
         return self._identity if is_encrypted else ""
@@ -263,6 +269,16 @@ class SnapshotDestination:
                 path = Path(self._location.address, name)
                 with translate_os_errors(path):
                     path.unlink(missing_ok=True)
+
+    def make_private(self) -> None:
+        """Close the panel's files in a folder, which earlier releases left open."""
+        if self._location.is_bucket:
+            return
+        with translate_os_errors(root := Path(self._location.address)):
+            names = [path.name for path in root.iterdir()]
+        unfinished = filter(_OWN_FILE.fullmatch, self._list_files())
+        own = filter(_OWN_TOP_FILE.fullmatch, names)
+        make_private(root, {*own, *unfinished, *self.list_copies()})
 
     def is_complete(self, path: str, plain_size: int, listed_size: int) -> bool:
         """Return whether a file has the size of that content, and the panel's key."""
@@ -580,12 +596,16 @@ class SnapshotDestination:
                 raise
             if self._read_small(name) is None:
                 self._write_small(name, content)
+        if not self._location.is_bucket:
+            make_private(Path(self._location.address), [name])
         self._sync(name)
 
     def _write_small(self, name: str, content: bytes) -> None:
+        if not self._location.is_bucket:
+            self._upload(name, [content], len(content))
+            return
         with self._translate_errors():
             obstore.put(self._store, name, content)
-        self._sync(name)
 
     def _sync(self, name: str) -> None:
         """Flush a folder's file to survive a power failure; buckets are durable."""

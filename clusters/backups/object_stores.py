@@ -1,11 +1,14 @@
 """Object store clients for S3, Azure Blob Storage and folders, and folder access."""
 
 import os
+import stat
 import threading
 import uuid
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime, timedelta
+from functools import partial
+from itertools import takewhile
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any, NamedTuple
@@ -36,6 +39,7 @@ UPLOAD_TIMEOUT = timedelta(minutes=15)
 UPLOAD_RETRIES = 10
 CHUNK_BYTES = 1 << 20
 _RETRIES = 2
+_OTHER_USERS = stat.S_IRWXG | stat.S_IRWXO
 _LOCAL_HOSTS = "localhost,127.0.0.0/8,::1,169.254.0.0/16"
 _ALL_HOSTS = "*,0.0.0.0/0,::/0"
 _environment_lock = threading.Lock()
@@ -206,19 +210,40 @@ def read_folder_file(path: Path, offset: int) -> Iterator[bytes]:
 
 
 def write_folder_file(path: Path, chunks: Iterable[bytes]) -> int:
-    """Write a file atomically, and return its size.
+    """Write a private file atomically, and return its size.
 
     Unlike obstore, it starts flushing while the chunks arrive.
     """
-    path.parent.mkdir(parents=True, exist_ok=True)
+    for folder in reversed(list(takewhile(lambda one: not one.exists(), path.parents))):
+        folder.mkdir(mode=0o700, exist_ok=True)
     part = path.with_name(f"{path.name}#{uuid.uuid4().int % 10**9}")
     try:
-        with part.open("xb") as file:
+        with open(part, "xb", opener=partial(os.open, mode=0o600)) as file:
             size = write_durably(file, chunks)
         part.replace(path)
     finally:
         part.unlink(missing_ok=True)
     return size
+
+
+def make_private(root: Path, names: Iterable[str]) -> None:
+    """Take all access from other users: to the files, and to the panel's folders.
+
+    `root` stays as it is, and so does what a link points to. Some file systems have no
+    modes, or refuse to change them.
+    """
+    paths = {Path(name) for name in names}
+    for path in list(paths):
+        if _is_uuid(path.parts[0].removeprefix(FOLDER_PREFIX)):
+            paths.update(path.parents[:-1])
+    for path in paths:
+        with suppress(OSError):
+            mode = (root / path).lstat().st_mode
+            is_open = mode & _OTHER_USERS
+            if is_open and not any(
+                (root / one).is_symlink() for one in (path, *path.parents[:-1])
+            ):
+                (root / path).chmod(stat.S_IMODE(mode) & ~_OTHER_USERS)
 
 
 class ListedFile(NamedTuple):

@@ -34,7 +34,6 @@ from clusters.engine.health.host_trial import run_due_trial
 from clusters.engine.health.repairable_drift import describe_repairable_drift
 from clusters.engine.health.threads import database_slot
 from clusters.engine.hosts import ownership
-from clusters.engine.hosts.volume_data import has_formed
 from clusters.engine.lease.takeover import release_abandoned_operations
 from clusters.models import (
     Cluster,
@@ -49,6 +48,7 @@ from clusters.models import (
 )
 from clusters.models.backups.clock_guard import may_delete_by_age
 from clusters.models.check import CheckState
+from clusters.models.clusters.formation import has_formed
 from clusters.models.clusters.repair_limit import REPAIR_WINDOW, repairs_count_since
 from clusters.models.db.compiled import compiled_once
 from clusters.models.discovery_token import TokenState

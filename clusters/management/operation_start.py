@@ -173,7 +173,7 @@ class OperationStartCommand(PanelCommand):
             write(f"  | {line}")
         if progress.error_code:
             write(_("Error code: %(code)s") % {"code": progress.error_code})
-        if progress.can_skip_snapshot:
+        if progress.can_skip_snapshot and progress.kind != "delete":  # see its advice
             write(
                 _(
                     "The final snapshot was not taken, so the cluster is still "

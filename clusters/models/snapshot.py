@@ -129,6 +129,8 @@ class Snapshot(models.Model):
         expires_at = self.manifest.get("rewind", {}).get("expires_at", 0)
         if self.is_for_analysis and not self.pinned:  # it must displace no backup
             is_uncapped, expires_at = True, self.taken_at.timestamp() + ANALYSIS_SECONDS
+        if self.manifest.get("expires_at") and not self.pinned:  # nor must this one
+            is_uncapped, expires_at = True, self.manifest["expires_at"]
         return RetentionEntry(
             key=self.key,
             at=self.taken_at.timestamp(),

@@ -37,7 +37,7 @@ def test_invalid_input_is_a_field_error(api, offsite):
     response = api.post(DESTINATIONS_PATH, BUCKET)
     assert (response.status_code, set(response.json()["errors"])) == (400, {"name"})
     response = api.post(DESTINATIONS_PATH, {"name": "b", "address": "s3://backups"})
-    assert set(response.json()["errors"]) == {"access_key", "secret_key"}
+    assert set(response.json()["errors"]) == {"access_key", "secret_key", "passphrase"}
     assert Destination.objects.count() == 1
 
 

@@ -49,6 +49,7 @@ class PanelApi:
 
     def delete(self, name: str, kind: str = "clusters") -> None:
         path = f"/{kind}/{name}/?confirm={name}"
+        path += "&snapshot=false" if kind == "clusters" else ""
         self.follow(self.rest.call("DELETE", path)["operation"])
 
     def follow(self, operation: str) -> str:

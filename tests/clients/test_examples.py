@@ -84,7 +84,9 @@ def running_cluster(driven, name, host, **fields):
         driven.succeeded(driven.create(name, host, version=version, **fields))
         yield Cluster(driven, name)
     finally:
-        status, answer = driven.ask("DELETE", f"/clusters/{name}/?confirm={name}")
+        status, answer = driven.ask(
+            "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=false"
+        )
         if status == 202:
             driven.ended(answer["operation"])
         remove_containers(name)

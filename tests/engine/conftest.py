@@ -145,7 +145,7 @@ def short_slices(monkeypatch):
 @pytest.fixture
 def delete():
     def ask(name="a"):
-        return actions.delete_cluster(ACTOR, name, confirm=name)
+        return actions.delete_cluster(ACTOR, name, confirm=name, snapshot=False)
 
     return ask
 

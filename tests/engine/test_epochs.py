@@ -9,7 +9,6 @@ from clusters import actions, tasks
 from clusters.actions.takeover import mark_restored, take_over
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.epochs import epoch_in, record_labels, record_name
@@ -37,6 +36,7 @@ from clusters.queries.takeover import takeover_status
 from tests.engine.conftest import ACTOR
 from tests.engine.hosts.test_orphans import unstarted  # noqa: F401 (a fixture)
 from tests.support.alerts.alert_evaluation import Evaluations
+from tests.support.backups.destination_requests import destination_request
 from tests.support.tls.aged_certificates import age, make_due
 from tests.up.panels import until
 
@@ -94,7 +94,7 @@ def stop_changes(request, world):
 def vault(cluster, tmp_path):
     (folder := tmp_path / "vault").mkdir()
     where = DestinationAddress(address=str(folder))
-    request = DestinationRequest(
+    request = destination_request(
         name="vault", where=where, secrets=DestinationSecrets()
     )
     actions.add_destination(ACTOR, request)

@@ -18,7 +18,6 @@ from clusters.actions.rollouts.runner import advance_rollouts
 from clusters.core.analysis.results import AnalysisResult
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.request import ClusterRequest
@@ -53,6 +52,7 @@ from tests.engine.rollouts.test_races import (
     request_rollout,
 )
 from tests.support.alerts.stored_channels import store_channel
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.stored_snapshots import store_snapshot
 from tests.up.panels import until
 
@@ -141,7 +141,7 @@ def sync(settings, tmp_path, monkeypatch):
     settings.PANEL_HOME = tmp_path / "home"
     (tmp_path / "nas").mkdir()
     where = DestinationAddress(address=str(tmp_path / "nas"))
-    request = DestinationRequest(name="nas", where=where, secrets=DestinationSecrets())
+    request = destination_request(name="nas", where=where, secrets=DestinationSecrets())
     actions.add_destination(ACTOR, request)
     catalog = wiring.get_snapshot_catalog()
     catalog.maintain()  # registers the folder

@@ -63,7 +63,7 @@ def test_waiting_ends_when_nothing_is_left(manage, create, worker, world):
     create("--wait")
     done = manage("delete_cluster", "a", "--confirm", "a", "--wait")
     assert (done.code, done.err) == (0, "")
-    assert done.out.splitlines()[-1] == "a was deleted."
+    assert done.out.splitlines()[-1].startswith("a was deleted. Its final snapshot is")
     assert world.things() == {"instances": [], "volumes": [], "networks": []}
     assert not Cluster.objects.exists()
 

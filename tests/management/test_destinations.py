@@ -17,7 +17,7 @@ def test_destination_is_added_listed_changed_and_removed(manage, db, tmp_path):
     secret.write_text("canary-7c1e\n")
     assert manage("list_places").out.startswith("No destinations")
     key = ("--access-key", "id", "--secret-key-file", str(secret))
-    done = manage("add_place", "offsite", "s3://backups", *key)
+    done = manage("add_place", "offsite", "s3://backups", "--no-encryption", *key)
     assert done.code == 0
     assert "No worker has checked the destination yet." in done.out
     assert Destination.objects.get().secrets.secret_key == "canary-7c1e"
@@ -47,7 +47,7 @@ def test_snapshot_folder_cannot_be_a_destination(
 ):
     settings.PANEL_HOME = tmp_path
     (tmp_path / "link").symlink_to(tmp_path / "snapshots")
-    done = manage("add_place", "inner", str(tmp_path / folder))
+    done = manage("add_place", "inner", str(tmp_path / folder), "--no-encryption")
     assert (done.code, Destination.objects.count()) == (2, 0)
     assert "own snapshot folder" in done.err
 
@@ -84,6 +84,12 @@ def test_a_withdrawal_says_what_it_deletes_and_what_stays_approved(
 
 
 def test_a_late_check_is_not_blamed_on_a_panel_that_runs(manage, db, tmp_path):
-    assert "Is the panel running?" in manage("add_place", "a", f"{tmp_path}/a").out
+    assert (
+        "Is the panel running?"
+        in manage("add_place", "a", f"{tmp_path}/a", "--no-encryption").out
+    )
     Installation.objects.update_or_create(defaults={"last_task_at": timezone.now()})
-    assert "may be busy" in manage("add_place", "b", f"{tmp_path}/b").out
+    assert (
+        "may be busy"
+        in manage("add_place", "b", f"{tmp_path}/b", "--no-encryption").out
+    )

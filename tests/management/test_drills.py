@@ -102,7 +102,7 @@ def test_history_says_what_was_not_compared_and_exports_text(manage, cluster):
 def test_schedule_is_offered_with_its_size_and_changed(manage, cluster, monkeypatch):
     monkeypatch.setattr(destinations, "SYNC_TIMEOUT_SECONDS", 0.0)
     builders.snapshot_row("a", size=5 << 20)
-    offer = manage("add_destination", "nas", "/mnt/nas").out
+    offer = manage("add_destination", "nas", "/mnt/nas", "--no-encryption").out
     assert "about 5.0 MB a week" in offer
     assert "schedule_drills nas" in offer
     assert not Destination.objects.get().has_weekly_drill
@@ -111,5 +111,7 @@ def test_schedule_is_offered_with_its_size_and_changed(manage, cluster, monkeypa
     assert not manage("schedule_drills", "nas", "--off", "--json").json()[
         "weekly_drill"
     ]
-    added = manage("add_destination", "b", "/mnt/b", "--weekly-drill", "--json").json()
+    added = manage(
+        "add_destination", "b", "/mnt/b", "--no-encryption", "--weekly-drill", "--json"
+    ).json()
     assert (added["weekly_drill"], added["weekly_drill_bytes"]) == (True, 5 << 20)

@@ -126,7 +126,9 @@ row("destinations/<str:name>/key-approval/",
 row("destinations/<str:name>/archive-approval/",
     put(ADMIN, "destination.approve_archives", {"approved": True}))
 row("destinations/", get(VIEWER),
-    post(OPERATOR, "destination.add", {"name": "b", "address": "/a"}), was="places/")
+    post(OPERATOR, "destination.add",
+        {"name": "b", "address": "/a", "encryption": False}),
+    was="places/")
 row("destinations/<str:name>/", get(VIEWER),
     patch(OPERATOR, "destination.change_key", {"access_key": "a", "secret_key": "a"}),
     delete(OPERATOR, "destination.remove", query="?confirm=a"),

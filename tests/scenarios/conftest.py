@@ -48,7 +48,7 @@ def name(discovery_panel):
     chosen = unique("scenario")
     yield chosen
     status, answer = discovery_panel.driven.ask(
-        "DELETE", f"/clusters/{chosen}/?confirm={chosen}"
+        "DELETE", f"/clusters/{chosen}/?confirm={chosen}&snapshot=false"
     )
     if status == 202:
         discovery_panel.driven.succeeded(answer["operation"])

@@ -124,7 +124,9 @@ class PanelClient:
         return answer["operation"]
 
     def delete(self, name: str) -> str:
-        status, answer = self.ask("DELETE", f"/clusters/{name}/?confirm={name}")
+        status, answer = self.ask(
+            "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=false"
+        )
         assert status == 202, answer
         return answer["operation"]
 

@@ -105,7 +105,7 @@ class SimulatedUser(threading.Thread):
 
     def delete(self, name: str) -> str | None:
         self.live_clusters.remove(name)
-        path = f"/clusters/{name}/?confirm={name}"
+        path = f"/clusters/{name}/?confirm={name}&snapshot=false"
         return self.client.submit("delete", name, path)
 
     def gone(self, name: str) -> None:
@@ -160,7 +160,9 @@ class SimulatedUser(threading.Thread):
         self.client.send(change_request, "/clusters/", self.body(name))
         if not self.stop.is_set():
             deletion = self.client.submission("delete", name)
-            self.together(deletion, f"/clusters/{name}/?confirm={name}", None)
+            self.together(
+                deletion, f"/clusters/{name}/?confirm={name}&snapshot=false", None
+            )
             self.client.state(next(iter(deletion.operations), None))
 
     def together(self, change_request: Submission, path: str, body: Any) -> None:

@@ -27,11 +27,16 @@ from clusters.core.errors import (
 )
 from clusters.core.names import is_dns_label
 from clusters.core.provisioning.dependents import CONTAINERS_ATTACHED
-from clusters.core.spec import SafetySnapshot
-from clusters.core.text import say
+from clusters.core.provisioning.final_snapshot import (
+    advise_declining,
+    decode_choice,
+    encode_choice,
+)
+from clusters.core.text import join_sentences, say
 from clusters.models import (
     Operation,
 )
+from clusters.models.clusters.formation import has_never_formed
 from clusters.models.guards.protection import require_unprotected
 from clusters.models.guards.takeovers import find_new_manager
 from clusters.models.operation import OperationKind
@@ -51,17 +56,20 @@ def delete_cluster(
     *,
     confirm: str,
     generation: int | None = None,
-    snapshot: bool = False,
+    snapshot: bool | None = None,
     skip_unreachable: bool = False,
     accept: Sequence[str] = (),
 ) -> Operation:
     """Delete a cluster and all its data. `confirm` must be its name.
 
-    With `snapshot`, a final one is taken first; if that fails, nothing is removed. A
-    running create is canceled instead, since its rollback removes the same objects. An
-    automatic repair is preempted. With `skip_unreachable`, members and data on hosts
+    A final snapshot is taken unless `snapshot` is False; if that fails, no data is
+    removed. It expires unless `snapshot` is True.
+
+    A running create is canceled instead, since its rollback removes the same objects.
+    An automatic repair is preempted. With `skip_unreachable`, members and data on hosts
     that cannot be reached are left there. Other containers on its network are detached
-    if `containers_attached` is accepted. An external cluster is only disconnected.
+    if `containers_attached` is accepted. An external cluster is only disconnected: it
+    keeps its data, so it gets a snapshot only on request.
     """
     if is_disconnect(actor, name):
         return disconnect_cluster(
@@ -69,13 +77,15 @@ def delete_cluster(
             name,
             confirm=confirm,
             generation=generation,
-            snapshot=snapshot,
+            snapshot=bool(snapshot),
             accept=accept,
         )
     if confirm != name:
         text = say("Type {name} to confirm: its data will be deleted.", name=name[:60])
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
-    snapshot_option = {"copies_first": SafetySnapshot.TRY.value} if snapshot else {}
+    if snapshot is None and not _needs_snapshot(actor, name):
+        snapshot = False
+    snapshot_option = encode_choice(snapshot=snapshot)
     skip_option = {"skip_unreachable": True} if skip_unreachable else {}
     request: dict[str, Any] = {"name": name, **snapshot_option, **skip_option}
     if CONTAINERS_ATTACHED in accept:
@@ -86,6 +96,15 @@ def delete_cluster(
         request,
         partial(_delete, actor, request, generation, accept),
     )
+
+
+def _needs_snapshot(actor: Actor, name: str) -> bool:
+    """A repeated request gets its first answer, since the cluster may be gone."""
+    earlier = Operation.objects.filter(actor_name=actor.name, idempotency_key=actor.key)
+    if actor.key and (repeated := earlier.first()):
+        return decode_choice(repeated.request) is not False
+    cluster = find_cluster(name)
+    return not (cluster.is_store or has_never_formed(cluster))
 
 
 def _delete(
@@ -108,9 +127,9 @@ def _delete(
             raise ConflictError(
                 say("No snapshot can be taken while the cluster is being created."),
                 code="snapshot_during_create",
-                advice=say(
-                    "Wait until the cluster is created, or delete it without a "
-                    "snapshot."
+                advice=join_sentences(
+                    say("Wait until the cluster is created."),
+                    advise_declining(cluster.name),
                 ),
             )
         if codes := request.get("accept"):  # for its rollback

@@ -34,6 +34,7 @@ from clusters.core.health.status import ClusterState
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.provisioning.defaults import DEFAULT_FLAGS, with_create_defaults
 from clusters.core.provisioning.fields import CLUSTER_FIELDS
+from clusters.core.provisioning.final_snapshot import FINAL_SNAPSHOT_DAYS
 from clusters.core.quantities import DAY, MINUTE
 from clusters.core.request import ClusterRequest
 from clusters.core.tls.extra_names import MAX_NAME_LENGTH
@@ -194,9 +195,12 @@ class DeleteQuery(StrictSerializer):
         help_text="The generation you last read. The request is refused if it has "
         "changed since.",
     )
-    snapshot = flag_parameter(
-        "Take a final snapshot, which is kept. If the snapshot cannot be taken, the "
-        "operation is rejected and nothing is deleted."
+    snapshot = serializers.BooleanField(
+        required=False,
+        help_text="By default, a final snapshot is taken, which expires after "
+        f"{FINAL_SNAPSHOT_DAYS} days unless it is pinned. `true` keeps it, and `false` "
+        "takes none. If it fails, no data is deleted. An external cluster gets one "
+        "only with `true`.",
     )
     skip_unreachable = flag_parameter(
         "Do not wait for unreachable hosts. Their members and data are left there."

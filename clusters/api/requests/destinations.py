@@ -15,6 +15,7 @@ from clusters.core.backups.destination_fields import (
     SECRET_FIELDS,
 )
 from clusters.core.backups.destinations import (
+    ENCRYPTS_BY_DEFAULT,
     DestinationRequest,
     build_destination_request,
 )
@@ -29,6 +30,11 @@ class PlaceBody(StrictSerializer):
             "name": StrictCharField(help_text="Lowercase letters, digits and hyphens."),
             **body_fields(DESTINATION_FIELDS),
             **body_fields(secret, write_only=True),
+            "encryption": StrictBooleanField(
+                default=ENCRYPTS_BY_DEFAULT,
+                help_text="False stores the copies unencrypted, without a passphrase. "
+                "It is also needed for a destination that has unencrypted copies.",
+            ),
             "weekly_drill": optional_flag(
                 "Drill each cluster weekly. The response has the download size."
             ),

@@ -75,7 +75,7 @@ _ROWS = (
         label=say("Passphrase"),
         help=say(
             "Encrypts the copies. Required to decrypt them on another panel. Cannot be "
-            "changed. Default: not encrypted."
+            "changed. Required unless encryption is declined."
         ),
         max_length=500,
     ),

@@ -13,6 +13,7 @@ from clusters.core.text import say
 
 BUCKET = "s3://"
 CONTAINER = "az://"
+ENCRYPTS_BY_DEFAULT = True
 MIN_PASSPHRASE_LENGTH = 8
 _REGION = re.compile(r"[a-z0-9][a-z0-9-]{0,60}")
 _BUCKET_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]")
@@ -103,11 +104,12 @@ class DestinationAddress:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DestinationRequest:
-    """A request to add a backup destination."""
+    """A request to add a backup destination; `encryption` needs a passphrase."""
 
     name: str
     where: DestinationAddress
     secrets: DestinationSecrets
+    encryption: bool = ENCRYPTS_BY_DEFAULT
 
 
 def aws_domain(region: str) -> str:
@@ -122,6 +124,7 @@ def build_destination_request(values: Mapping[str, Any]) -> DestinationRequest:
         name=values["name"],
         where=DestinationAddress(**{name: values[name] for name in address_fields}),
         secrets=DestinationSecrets(**{name: values[name] for name in secrets}),
+        encryption=values.get("encryption", ENCRYPTS_BY_DEFAULT),
     )
 
 
@@ -134,7 +137,22 @@ def destination_problems(request: DestinationRequest) -> Iterator[Problem]:
         _bucket_problems(location) if location.is_bucket else _folder_problems(location)
     )
     yield from key_problems(location, secrets)
-    if secrets.passphrase and len(secrets.passphrase) < MIN_PASSPHRASE_LENGTH:
+    yield from _passphrase_problems(request)
+
+
+def _passphrase_problems(request: DestinationRequest) -> Iterator[Problem]:
+    passphrase = request.secrets.passphrase
+    if request.encryption and not passphrase:
+        text = say(
+            "Give a passphrase to encrypt the copies (--passphrase-file). To store "
+            "them unencrypted, or to add a destination that has unencrypted copies, "
+            'use --no-encryption, or "encryption": false in REST.'
+        )
+        yield field_problem("passphrase", "passphrase_required", text)
+    elif passphrase and not request.encryption:
+        text = say("A destination without encryption has no passphrase.")
+        yield field_problem("passphrase", "passphrase_unused", text)
+    elif passphrase and len(passphrase) < MIN_PASSPHRASE_LENGTH:
         text = say("Use at least {least} characters.", least=MIN_PASSPHRASE_LENGTH)
         yield field_problem("passphrase", "passphrase_short", text)
 

@@ -128,6 +128,7 @@ class Manifest:
     `no_majority` means that no hash was that of most of the compared members.
     `marked_removed` has the IDs of members that the file also lists as removed.
     `damaged` means that the file on the panel's disk no longer has its checksum.
+    `expires_at` is a Unix timestamp, set for a final snapshot that nobody asked for.
     """
 
     cluster: str
@@ -168,6 +169,7 @@ class Manifest:
     no_majority: bool = False
     marked_removed: list[str] = field(default_factory=list)
     damaged: bool = False
+    expires_at: int = 0
     format: int = 1
 
     @property
@@ -231,6 +233,7 @@ class Manifest:
             "no_majority",
             "marked_removed",
             "damaged",
+            "expires_at",
         )
         return {name: v for name, v in values.items() if v or name not in optional}
 
@@ -310,6 +313,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     "uploaded": lambda v: v is None or isinstance(v, bool),
     "sequence": lambda v: v is None or (_is_count(v) and v <= _MAX_SEQUENCE),
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
+    "expires_at": _is_optional_time,
     "external": lambda v: v is None or isinstance(v, dict),
     "compaction_mark": lambda v: v is None or _is_count(v),
     "damaged": lambda v: v is None or isinstance(v, bool),

@@ -52,8 +52,9 @@ class RetentionEntry:
     """One snapshot of a cluster; `size` is what it occupies on the panel's disk.
 
     `order` replaces `at` in deciding which is newer. `expires_at` is set for a
-    snapshot that exists only for a restore or an analysis. One that `is_for_users`
-    would have expired, but has the users of some time in a change log.
+    snapshot that exists only for a restore or an analysis, and for a final one that
+    nobody asked for. One that `is_for_users` would have expired, but has the users of
+    some time in a change log.
     """
 
     key: str
@@ -109,7 +110,7 @@ def select_expired(
 
 
 def select_temporary(snapshots: Collection[RetentionEntry], now: float) -> list[str]:
-    """Return the keys of the snapshots for a restore or analysis whose time is up."""
+    """Return the keys of the snapshots whose own expiry time has come."""
     analyzed = [
         one
         for one in snapshots
@@ -154,8 +155,7 @@ def select_expendable(
     """Return one cluster's snapshots that the disk cap may delete, oldest first.
 
     Of those before a drop in keys, only the latest and the fullest are spared, so a
-    cluster whose key count fluctuates cannot fill the cap for all others. Those that
-    are kept for their users come first, or they would displace the daily and weekly.
+    cluster whose key count fluctuates cannot fill the cap for all others.
     """
     retained, drops = _protected(snapshots), key_drops(snapshots)
     before_drop = [
@@ -169,8 +169,31 @@ def select_expendable(
             max(before_drop, key=lambda snapshot: snapshot.keys).key,
         }
     oldest_first = reversed(_scheduled(snapshots))
-    expendable = (o for o in oldest_first if o.size and o.key not in retained)
-    return sorted(expendable, key=lambda snapshot: not snapshot.is_for_users)
+    return [one for one in oldest_first if one.size and one.key not in retained]
+
+
+def _order_for_cap(
+    snapshots: Collection[RetentionEntry], rule: RetentionRule, now: float
+) -> list[RetentionEntry]:
+    """Return the expendable snapshots in the order in which the cap deletes them.
+
+    Those that are kept only for their users go first, then the hourly, daily and weekly
+    ones, each from the oldest. The oldest within the rule's longest span goes last.
+    """
+    if not (expendable := select_expendable(snapshots, now)):
+        return []
+    ranks = {
+        key: rank
+        for rank, (seconds, count) in enumerate(rule.periods)
+        for key in _newest_per_period(snapshots, seconds)[:count]
+    }
+    # Periods without a snapshot do not count, so an old one could stay forever.
+    scheduled = _scheduled(snapshots)
+    since = scheduled[0].at - max(seconds * count for seconds, count in rule.periods)
+    usable = (o for o in scheduled if o.size and not (o.is_for_users or o.is_damaged))
+    if in_span := [one for one in usable if one.at >= since]:
+        ranks[in_span[-1].key] = len(rule.periods)
+    return sorted(expendable, key=lambda o: (not o.is_for_users, ranks.get(o.key, 0)))
 
 
 def select_over_cap(
@@ -178,18 +201,22 @@ def select_over_cap(
     cap: int,
     now: float,
     exempt: Collection[str] = (),
+    rules: Mapping[str, RetentionRule] | None = None,
 ) -> tuple[RetentionEntry, ...]:
     """Return the snapshots to delete to get below `cap` bytes.
 
-    The oldest snapshot of the cluster that uses the most space goes first. If the cap
-    cannot be met anyway, clusters within an equal share of it lose nothing.
+    The cluster that uses the most space is thinned first, by its rule or the default
+    one. If the cap cannot be met anyway, clusters within an equal share of it lose
+    nothing.
     """
     used = {cluster: total_size(snapshots) for cluster, snapshots in clusters.items()}
     excess = sum(used.values()) - cap
     if excess <= 0:
         return ()
     queues = {
-        c: select_expendable(clusters[c], now) for c in clusters if c not in exempt
+        c: _order_for_cap(clusters[c], (rules or {}).get(c, RetentionRule()), now)
+        for c in clusters
+        if c not in exempt
     }
     is_reachable = sum(map(total_size, queues.values())) >= excess
     share = 0 if is_reachable else cap // len(used)

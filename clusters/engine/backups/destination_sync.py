@@ -334,6 +334,7 @@ class _Sync:
                 return
             with self._collect_errors():
                 files.clean_up()
+                files.make_private()
         with self._collect_errors():
             write_keys(self._destination, files)
         with self._collect_errors():

@@ -34,6 +34,7 @@ from clusters.drivers.restore_support import (
     restore_stopped_error,
 )
 from clusters.engine.backups.etcdutl import ensure_image
+from clusters.engine.backups.final_expiry import find_expiry
 from clusters.engine.health.divergence import find_divergent_members
 from clusters.engine.job import Job
 from clusters.etcd_files.bbolt import DamagedDatabaseError, map_file, newest_meta
@@ -190,6 +191,7 @@ def _build_manifest(
         create=build_create_body(spec),
         operation=job.operation,
         reason=reason,
+        expires_at=find_expiry(job),
     )
 
 

@@ -17,7 +17,6 @@ from clusters.core.members.validation import ObservedMembers, get_restart_order
 from clusters.core.spec import ClusterSpec, OldData
 from clusters.core.text import say
 from clusters.engine.hosts import left_behind
-from clusters.engine.hosts.volume_data import has_formed
 from clusters.models import (
     Cluster,
     Event,
@@ -27,6 +26,7 @@ from clusters.models import (
     Operation,
 )
 from clusters.models.backups.clock_guard import may_delete_by_age
+from clusters.models.clusters.formation import has_formed
 from clusters.models.event import LogLine
 from clusters.models.operation import (
     ACTIVE_STATES,

@@ -93,13 +93,14 @@ from clusters.engine.health.threads import network_call
 from clusters.engine.health.unresponsive import diagnose_unresponsive_member
 from clusters.engine.hosts import inspection, provenance
 from clusters.engine.hosts.listings import ListingCache
-from clusters.engine.hosts.volume_data import has_formed, inspect_volume_data
+from clusters.engine.hosts.volume_data import inspect_volume_data
 from clusters.engine.job import Backends
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import Connection
 from clusters.models import Cluster, Member, Observation, Operation
 from clusters.models.cluster import read_members
+from clusters.models.clusters.formation import has_formed
 from clusters.models.operation import ACTIVE_STATES
 from clusters.models.secrets.credentials import LoginLostError
 

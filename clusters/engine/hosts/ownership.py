@@ -13,9 +13,9 @@ from django.db.models.functions import Now
 
 from clusters.core.observed import HostFacts
 from clusters.engine import routing, wiring
-from clusters.engine.hosts.volume_data import has_formed
 from clusters.engine.worker_identity import WORKER_ABSENT, worker_absent_error
 from clusters.models import Cluster, Host, Observation
+from clusters.models.clusters.formation import has_formed
 
 # Three times the interval at which a worker checks its hosts.
 ABSENT_AFTER = timedelta(seconds=30)

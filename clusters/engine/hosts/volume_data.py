@@ -7,10 +7,7 @@ only while that is stopped, because Docker mounts the volume to answer.
 from collections.abc import Iterator
 from dataclasses import replace
 
-from django.db.models import Q
-
 from clusters.core.errors import BackendError
-from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.observed import (
     ObservedCluster,
     ObservedHost,
@@ -21,8 +18,8 @@ from clusters.core.spec import ClusterSpec, Role
 from clusters.drivers.base import Driver
 from clusters.engine.hosts.skipped_rollbacks import find_outdated_members
 from clusters.engine.job import Backends
-from clusters.models import Cluster, Operation
-from clusters.models.operation import OperationKind, OperationState
+from clusters.models import Cluster
+from clusters.models.clusters.formation import has_formed
 
 
 def inspect_volume_data(
@@ -52,20 +49,6 @@ def inspect_volume_data(
     hosts = {n: replace(host, volumes=volumes[n]) for n, host in observed.hosts.items()}
     outdated = find_outdated_members(cluster, spec, observed)
     return replace(observed, hosts=hosts, outdated=outdated)
-
-
-def has_formed(cluster: Cluster) -> bool:
-    """Return whether the cluster was adopted or successfully created.
-
-    A create that failed only its write check counts too.
-    """
-    creates = Operation.objects.filter(cluster=cluster, kind=OperationKind.CREATE)
-    return (
-        bool(cluster.adopted)
-        or creates.filter(
-            Q(state=OperationState.SUCCEEDED) | Q(code=WRITES_BLOCKED)
-        ).exists()
-    )
 
 
 def _inspect_volumes(

@@ -1,11 +1,15 @@
 """The result of a delete: what is gone, left or detached, and the final snapshot."""
 
+from datetime import UTC, datetime
+
+from clusters.core.health import lost_keys
 from clusters.core.plan import StepKind
 from clusters.core.provisioning.dependents import describe_stranded, format_names
+from clusters.core.provisioning.final_snapshot import advise_declining
 from clusters.core.text import NOTHING, Text, join_sentences, say, with_details
-from clusters.models import Operation, StepRecord
+from clusters.models import Operation, Snapshot, StepRecord
 from clusters.models.operation import OperationKind
-from clusters.models.step import StepState, find_final_snapshot
+from clusters.models.step import StepState, find_failed_snapshot, find_final_snapshot
 
 _DATA = (StepKind.REMOVE_VOLUME, StepKind.REMOVE_OLD_DATA)
 _PARTS = (
@@ -50,6 +54,24 @@ def describe_unfinished_delete(row: Operation) -> Text:
     return join_sentences(*parts, _describe_network(row), _describe_snapshot(row))
 
 
+def advise_after_failed_snapshot(row: Operation, code: str) -> Text:
+    """Return the ways out of a delete that could not take a snapshot."""
+    if row.kind != OperationKind.DELETE or row.cluster_id is None:
+        return NOTHING
+    step = find_failed_snapshot(row)
+    if not step and code != lost_keys.CODE:
+        return NOTHING
+    if step != StepKind.SAVE_AFTER_STOP:
+        return advise_declining(row.cluster_name)
+    resume = say(
+        "The last writes are in no snapshot yet. Retry the delete, or keep the "
+        "cluster: automatic repair starts its members again, or you can "
+        "(etcdpanel cluster start {name}).",
+        name=row.cluster_name,
+    )
+    return join_sentences(resume, advise_declining(row.cluster_name))
+
+
 def _has_removed(step: StepRecord) -> bool:
     return step.state == StepState.SUCCEEDED and bool(step.result.get("is_gone"))
 
@@ -69,6 +91,13 @@ def _describe_running(row: Operation) -> Text:
 def _describe_snapshot(row: Operation) -> Text:
     found = find_final_snapshot(row)
     text = say("Its final snapshot is {id}.", id=found) if found else NOTHING
+    expiring = Snapshot.objects.filter(pinned=False, manifest__has_key="expires_at")
+    if found and (snapshot := expiring.filter(pk=found).first()):
+        date = datetime.fromtimestamp(snapshot.manifest["expires_at"], UTC)
+        expiry = say(
+            "It expires on {date}, unless you pin it.", date=f"{date:%Y-%m-%d}"
+        )
+        text = join_sentences(text, expiry)
     late = row.steps.filter(kind=StepKind.SAVE_AFTER_STOP).first()
     if late and (why := late.result.get("why")):
         lacks = say("Its snapshot may lack the last writes.")

@@ -75,6 +75,7 @@ from clusters.engine.operations.migration_records import is_source_refused
 from clusters.engine.operations.planning import get_pinned_images
 from clusters.engine.operations.relocation import release_unused_ports
 from clusters.engine.operations.removal_report import (
+    advise_after_failed_snapshot,
     describe_delete,
     describe_unfinished_delete,
 )
@@ -305,6 +306,7 @@ def _build_end_entry(
         changes["advice"] = join_sentences(
             describe_unfinished_delete(row),
             advise_after_end(row, code, Text.from_json(advice)),
+            advise_after_failed_snapshot(row, code),
         ).as_json()
     for_clients = advise_clients(row, state)
     both = join_sentences(Text.from_json(changes.get("advice")), for_clients)

@@ -194,6 +194,9 @@ class SnapshotCatalog:
         """Store a verification result in the manifest and in the database."""
         self._update_manifest(key, proof=verification, damaged=False)
 
+    def set_expiry(self, key: str, expires_at: int) -> None:
+        self._update_manifest(key, expires_at=expires_at)
+
     def clear_damage(self, key: str) -> None:
         self._update_manifest(key, damaged=False)
 

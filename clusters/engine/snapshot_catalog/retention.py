@@ -9,6 +9,7 @@ from django.utils import timezone
 from clusters.core.backups.choice import list_needed
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.backups.retention import (
+    RetentionRule,
     select_expendable,
     select_expired,
     select_over_cap,
@@ -36,6 +37,7 @@ from clusters.models.backups.snapshot_capacity import (
     SnapshotCapacity,
     SnapshotsByCluster,
     get_capped_clusters,
+    get_deleted_clusters,
 )
 from clusters.models.cluster import NOT_A_STORE
 
@@ -58,12 +60,12 @@ def apply_retention(
     nothing does while the `clock` says to wait.
     """
     now, kept = timezone.now(), {*undecided, *logs.base_keys}
+    schedules = SnapshotSchedule.objects.filter(is_stale=False)
+    rules = {str(row.pk): row.rule for row in schedules}
     expired = {
         one.key
-        for row in SnapshotSchedule.objects.filter(is_stale=False)
-        for one in select_expired(
-            clusters.get(str(row.pk), ()), row.rule, now.timestamp()
-        )
+        for cluster, rule in rules.items()
+        for one in select_expired(clusters.get(cluster, ()), rule, now.timestamp())
         if one.key not in kept
     }
     for_users = expired & logs.retained_keys if expired else set()
@@ -71,7 +73,8 @@ def apply_retention(
     expired |= {
         k for own in clusters.values() for k in select_temporary(own, now.timestamp())
     }
-    expired = set() if clock.wait else spare_newest_data(expired)
+    finals = _select_final(expired) - kept
+    expired = set() if clock.wait else spare_newest_data(expired - finals) | finals
     remaining = {
         cluster: [
             replace(one, is_for_users=True) if one.key in for_users else one
@@ -87,7 +90,7 @@ def apply_retention(
         else ()
     )
     room = max_bytes - measure_logs()
-    over, needed = _select_over_cap(remaining, room, exempt, logs)
+    over, needed = _select_over_cap(remaining, room, exempt, rules, logs)
     _request_read_back(needed)
     lost = _remove(expired, over - needed) if expired or over else set()
     capped = [c for c in remaining if any(one.key in lost for one in remaining[c])]
@@ -96,10 +99,19 @@ def apply_retention(
     _record_warnings(full, losses, has_clock_jumped=bool(clock.suspended))
 
 
+def _select_final(keys: set[str]) -> set[str]:
+    """Select deleted clusters' final snapshots: even their newest data expires."""
+    rows = Snapshot.objects.filter(key__in=keys, manifest__has_key="expires_at")
+    owners = dict(rows.values_list("key", "cluster_uuid")) if keys else {}
+    deleted = get_deleted_clusters() if owners else set()
+    return {key for key, cluster in owners.items() if cluster in deleted}
+
+
 def _select_over_cap(
     clusters: SnapshotsByCluster,
     room: int,
     exempt: Collection[str],
+    rules: Mapping[str, RetentionRule],
     logs: LogRetention,
 ) -> tuple[set[str], set[str]]:
     """Return the files to remove, and those of them that retention must keep.
@@ -112,7 +124,8 @@ def _select_over_cap(
             cluster: [replace(o, in_use=o.in_use or o.key in spared) for o in own]
             for cluster, own in clusters.items()
         }
-        if not (over := {o.key for o in select_over_cap(entries, room, now, exempt)}):
+        selected = select_over_cap(entries, room, now, exempt, rules)
+        if not (over := {one.key for one in selected}):
             return set(), set()
         needed = over - (spare_newest_data(over) - logs.base_keys)
         copies = SnapshotCopy.objects.reachable().filter(snapshot__key__in=needed)

@@ -1,5 +1,6 @@
 """The safety snapshot, also for a delete that follows an unfinished one."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from clusters.core.backups.manifest import Manifest, SnapshotReason, describe_snapshot
@@ -10,14 +11,20 @@ from clusters.core.outcome import Done, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
+from clusters.engine.backups.final_expiry import find_expiry
 from clusters.engine.backups.offline_snapshots import NOTHING_LEFT, save_most_advanced
 from clusters.engine.job import Job
-from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot
-from clusters.models import Operation, Snapshot, StepRecord
+from clusters.engine.steps.snapshots import (
+    SnapshotState,
+    TakeSnapshot,
+    find_room_failure,
+)
+from clusters.models import Cluster, Operation, Snapshot, StepRecord
+from clusters.models.clusters.formation import was_never_seen_serving
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind
 from clusters.models.step import StepState
 
-_REUSED = "reused"
+_REUSED, _NO_DATA = "reused", "no_data"
 # These leave the data as it is.
 _HARMLESS_KINDS = (*READ_ONLY_KINDS, OperationKind.DELETE, OperationKind.REPAIR)
 
@@ -26,25 +33,29 @@ class TakeSafetySnapshot(TakeSnapshot):
     """Take the safety snapshot before a change; a failure blocks the change.
 
     A delete reuses the snapshot of an earlier one if the data still has its revision,
-    or is gone. If the earlier one has removed the members, it reads their volumes.
+    or is gone. If no member runs, it reads their volumes.
     """
 
     def observe(self, job: Job) -> SnapshotState:
         observed = super().observe(job)
-        deletes = Operation.objects.filter(pk=job.operation, kind=OperationKind.DELETE)
-        return without_other_data(job, observed) if deletes.exists() else observed
+        return without_other_data(job, observed) if _is_delete(job) else observed
 
     def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
         attempts = _find_earlier_deletes(job)
         earlier = _find_snapshot(attempts)
         if earlier and (_REUSED in job.scratch or _has_all_data(earlier, observed)):
+            if earlier.expires_at:  # this delete decides how long it is kept
+                job.backends.catalog.set_expiry(earlier.key, find_expiry(job))
             text = say(
                 "reused from the earlier delete: {what}",
                 what=describe_snapshot(earlier),
             )
             return Done(message=text, result={"key": earlier.key})
+        if _NO_DATA in job.scratch:
+            return Done(message=say("not needed: the cluster never formed"))
         if _reads_volumes(job, observed, attempts):
-            return None
+            reason = SnapshotReason.BEFORE_DELETE
+            return None if earlier else find_room_failure(job, reason)
         return super().evaluate(job, observed)
 
     def apply(self, job: Job, observed: SnapshotState) -> None:
@@ -59,11 +70,29 @@ class TakeSafetySnapshot(TakeSnapshot):
                 job, members, SnapshotReason.BEFORE_DELETE, earlier
             )
         except BackendError as error:
-            if error.code != NOTHING_LEFT or earlier is None:
+            if error.code != NOTHING_LEFT:
                 raise
+            if earlier is None:
+                _require_unformed(job, members)
+                job.scratch[_NO_DATA] = "yes"
+                return
             saved = earlier
         if earlier and saved.key == earlier.key:
             job.scratch[_REUSED] = earlier.key
+
+
+def _is_delete(job: Job) -> bool:
+    return Operation.objects.filter(
+        pk=job.operation, kind=OperationKind.DELETE
+    ).exists()
+
+
+def _require_unformed(job: Job, read: Sequence[MemberSpec]) -> None:
+    """Raise unless the members have no data because their create failed."""
+    cluster = Cluster.objects.get(name=job.spec.name)
+    if len(read) < len(job.spec.voters) or not was_never_seen_serving(cluster):
+        text = say("No member of {name} has readable data.", name=cluster.name)
+        raise BackendError(text, code=NOTHING_LEFT)
 
 
 def without_other_data(job: Job, observed: SnapshotState) -> SnapshotState:
@@ -124,8 +153,12 @@ def _has_all_data(earlier: Manifest, observed: SnapshotState) -> bool:
 def _reads_volumes(
     job: Job, observed: SnapshotState, attempts: list[Operation]
 ) -> bool:
-    if observed.taken or observed.source or not attempts:
+    if observed.taken or observed.source or not _is_delete(job):
         return False
     if job.spec.is_stopped:
         return _find_snapshot(attempts) is not None
-    return any(attempt.touched for attempt in attempts)
+    if any(attempt.touched for attempt in attempts):
+        return True
+    drivers = job.backends.drivers
+    reached = [m for m in job.spec.voters if drivers[m.host].facts().usable]
+    return bool(reached) and not any(_runs_own_instance(job, m) for m in reached)

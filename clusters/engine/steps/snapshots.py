@@ -31,6 +31,7 @@ from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.engine import wiring
 from clusters.engine.auth.errors import UNANSWERED, get_auth_error
+from clusters.engine.backups.final_expiry import find_expiry
 from clusters.engine.backups.member_hashes import (
     compare_hashes,
     fetch_hashes,
@@ -135,11 +136,9 @@ class TakeSnapshot(StepHandler):
             if error.code == UNANSWERED:
                 raise error
             return Failed(code=error.code, why=error.text, advice=error.advice)
-        if observed.capacity < report.db_size and _reason(job) not in _UNCAPPED:
+        if observed.capacity < report.db_size and _is_capped(job, _reason(job)):
             return cap_reached_failure(report.db_size, max(observed.capacity, 0))
-        # An analysis must leave room for the next backup.
-        copies = 2 if _reason(job) == SnapshotReason.ANALYSIS else 1
-        needed = copies * report.db_size + DISK_NEEDED
+        needed = _count_copies(job) * report.db_size + DISK_NEEDED
         return (
             disk_full_failure(needed, observed.free) if observed.free < needed else None
         )
@@ -194,11 +193,26 @@ def find_room_failure(job: Job, reason: SnapshotReason) -> Failed | None:
     own = Snapshot.taken.filter(cluster_uuid=catalog.cluster_uuid(job.spec.name))
     size = newest.manifest["size"] if (newest := own.first()) else 0
     capacity = catalog.available_bytes(job.spec.name, reason)
-    if capacity < max(size, 1) and reason not in _UNCAPPED:
+    if capacity < max(size, 1) and _is_capped(job, reason):
         return cap_reached_failure(size, max(capacity, 0))
     needed = 2 * size + DISK_NEEDED  # the database is extracted first
     free = catalog.make_room(needed)
     return disk_full_failure(needed, free) if free < needed else None
+
+
+def _is_capped(job: Job, reason: SnapshotReason) -> bool:
+    """The cap ignores expiring final snapshots, and stops no delete that has begun."""
+    if reason != SnapshotReason.BEFORE_DELETE:
+        return reason not in _UNCAPPED
+    return job.step.kind != StepKind.SAVE_AFTER_STOP and not find_expiry(job)
+
+
+def _count_copies(job: Job) -> int:
+    """Return how many times the database must fit on the disk."""
+    reason = _reason(job)
+    if reason == SnapshotReason.BEFORE_DELETE and job.spec.is_managed:
+        return 3  # its second snapshot is extracted first
+    return 2 if reason == SnapshotReason.ANALYSIS else 1  # room for the next backup
 
 
 def as_source(job: Job, source: Cluster) -> Job:
@@ -278,6 +292,7 @@ def _build_manifest(
         operation=job.operation,
         change_log=_find_base_tag(observed, report),
         branch=_describe_lineage(observed, report),
+        expires_at=find_expiry(job),
     )
 
 

@@ -1,17 +1,14 @@
-"""The snapshots around the end of a cluster's members, in a stop or a delete.
+"""The snapshots before and after a cluster is stopped.
 
-A failure is reported, and the operation goes on.
+A failure is reported, and the stop goes on, since it keeps the data.
 """
 
 import json
 
 from clusters.core.backups.manifest import Manifest, SnapshotReason, describe_snapshot
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.etcd.topology import quorum
 from clusters.core.outcome import Done, Failed, Outcome
-from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
-from clusters.engine.backups.offline_snapshots import save_most_advanced
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.snapshots import (
@@ -21,7 +18,6 @@ from clusters.engine.steps.snapshots import (
     save_stopped_cluster,
     with_step_tag,
 )
-from clusters.models import StepRecord
 
 # The time for which a snapshot is tried again while a member or host does not answer.
 RETRY_SECONDS = 20.0
@@ -77,42 +73,17 @@ class SaveAfterStop(StepHandler):
 
     def apply(self, job: Job, observed: Manifest | None) -> None:
         catalog, own = job.backends.catalog, with_step_tag(job)
-        final = _find_final_snapshot(job)
-        reason = SnapshotReason.BEFORE_DELETE if final else SnapshotReason.BEFORE_CHANGE
+        reason = SnapshotReason.BEFORE_CHANGE
         try:
-            earlier = (
-                catalog.find_by_operation(own.operation, job.spec.name)
-                or final
-                or catalog.find_by_operation(job.operation, job.spec.name)
-            )
+            earlier = catalog.find_by_operation(
+                own.operation, job.spec.name
+            ) or catalog.find_by_operation(job.operation, job.spec.name)
             if failure := find_room_failure(job, reason):
                 _note_failure(job, failure.why)
-            elif final:
-                job.scratch["key"] = _save_before_erasing(own, earlier or final).key
             else:
                 job.scratch["key"] = save_stopped_cluster(own, reason, earlier).key
         except BackendError as error:
             _retry_or_note(job, error)
-
-
-def _find_final_snapshot(job: Job) -> Manifest | None:
-    """Return the snapshot that the operation has taken or reused, if it is a delete."""
-    steps = StepRecord.objects.filter(
-        operation__pk=job.operation, kind=StepKind.COPY_FIRST
-    )
-    result = steps.values_list("result", flat=True).first()
-    return job.backends.catalog.folder.manifest(result["key"]) if result else None
-
-
-def _save_before_erasing(job: Job, earlier: Manifest) -> Manifest:
-    """Return the snapshot with the latest data; a minority's may be behind."""
-    drivers = job.backends.drivers
-    members = [m for m in job.spec.voters if drivers[m.host].facts().usable]
-    if len(members) < quorum(len(job.spec.voters)):
-        text = say("Too few of the members' hosts can be reached.")
-        raise BackendError(text, code="host_unusable")
-    saved = save_most_advanced(job, members, SnapshotReason.BEFORE_DELETE, earlier)
-    return max(saved, earlier, key=lambda one: (one.revision, one.has_quorum))
 
 
 def _retry_or_note(job: Job, error: BackendError) -> None:

@@ -2,6 +2,7 @@
 
 from argparse import Namespace
 from dataclasses import asdict, replace
+from typing import Any
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -9,7 +10,12 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.core.backups.destination_fields import DESTINATION_FIELDS
-from clusters.core.backups.destinations import build_destination_request
+from clusters.core.backups.destinations import (
+    ENCRYPTS_BY_DEFAULT,
+    build_destination_request,
+)
+from clusters.core.errors import SpecError, field_problem
+from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import (
     add_access_arguments,
@@ -19,6 +25,7 @@ from clusters.management.destinations import (
     wait_for_sync,
 )
 from clusters.management.progress import explain_delay
+from clusters.management.prompts import is_interactive, read_hidden
 from clusters.queries import DestinationRow
 from clusters.queries.backups.drill_reports import (
     describe_schedule,
@@ -49,11 +56,19 @@ class Command(PanelCommand):
             "address", help=translate(DESTINATION_FIELDS["address"].help)
         )
         add_access_arguments(parser)
-        parser.add_argument(
+        encryption = parser.add_mutually_exclusive_group()
+        encryption.add_argument(
             "--passphrase-file",
             default="",
             metavar="FILE",
-            help=_("file with the passphrase that encrypts copies"),
+            help=_("file with the passphrase that encrypts copies; a terminal asks"),
+        )
+        encryption.add_argument(
+            "--no-encryption",
+            action="store_false",
+            dest="encryption",
+            default=ENCRYPTS_BY_DEFAULT,
+            help=_("do not encrypt; also for a destination with unencrypted copies"),
         )
         parser.add_argument(
             "--weekly-drill",
@@ -62,9 +77,7 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        values = read_destination_values(args) | {"name": args.name}
-        if not values["passphrase"] and (warning := unencrypted_copies_warning()):
-            self.print_error(warning)
+        values = self._read_values(args)
         added = actions.add_destination(
             self.actor,
             build_destination_request(values),
@@ -76,7 +89,7 @@ class Command(PanelCommand):
             actions.remove_destination(
                 self.actor, destination.name, confirm=destination.name
             )
-            advice = _("The destination was not added. Check --passphrase-file.")
+            advice = _advise_after_refusal(destination.code)
             destination = replace(destination, cure=advice)
         if args.json:
             size = {"weekly_drill_bytes": weekly_drill_bytes()}
@@ -93,6 +106,26 @@ class Command(PanelCommand):
         if destination.reason and not args.json:
             self._explain_failure(destination, is_kept=not is_refused)
         return ExitCode.DONE if destination.usable is not False else ExitCode.FAILED
+
+    def _read_values(self, args: Namespace) -> dict[str, Any]:
+        values = read_destination_values(args)
+        values |= {"name": args.name, "encryption": args.encryption}
+        can_ask = is_interactive(self) and not args.json
+        if args.encryption and not args.passphrase_file and can_ask:
+            values["passphrase"] = self._ask_for_passphrase()
+        if not args.encryption and (warning := unencrypted_copies_warning()):
+            self.print_error(warning)
+        return values
+
+    def _ask_for_passphrase(self) -> str:
+        self.print_error(
+            _("If the passphrase is lost, only this panel can decrypt the copies.")
+        )
+        typed = read_hidden(_("Passphrase: "))
+        if typed and read_hidden(_("Repeat the passphrase: ")) != typed:
+            text = say("The two passphrases differ.")
+            raise SpecError([field_problem("passphrase", "mismatch", text)])
+        return typed
 
     def _explain_failure(self, destination: DestinationRow, *, is_kept: bool) -> None:
         self.print_error(f"{destination.reason} {destination.cure}".rstrip())
@@ -117,3 +150,12 @@ class Command(PanelCommand):
         else:
             line = self.command_line("schedule_drills", destination.name)
             self.print_line(_("They are off. To turn them on: %s") % line)
+
+
+def _advise_after_refusal(code: str) -> str:
+    if code == "place_open":
+        return _(
+            "The destination was not added. Use --no-encryption, or choose another "
+            "folder."
+        )
+    return _("The destination was not added. Check --passphrase-file.")

@@ -9,6 +9,7 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions.provisioning.dependents import preview_delete_problems
+from clusters.core.provisioning.final_snapshot import FINAL_SNAPSHOT_DAYS
 from clusters.management.base import ExitCode
 from clusters.management.external.disconnect import DisconnectCommand
 from clusters.management.prompts import (
@@ -37,10 +38,20 @@ class Command(DisconnectCommand):
             metavar="NAME",
             help=_("the name again; this deletes all its data"),
         )
-        parser.add_argument(
+        snapshot = parser.add_mutually_exclusive_group()
+        snapshot.add_argument(
             "--snapshot",
-            action="store_true",
-            help=_("take a final snapshot; by default, none is taken"),
+            action="store_const",
+            const=True,
+            help=_("keep the final snapshot; by default, it expires after %s days")
+            % FINAL_SNAPSHOT_DAYS,
+        )
+        snapshot.add_argument(
+            "--no-snapshot",
+            action="store_const",
+            const=False,
+            dest="snapshot",
+            help=_("take no final snapshot; the writes since the last one are lost"),
         )
         parser.add_argument(
             "--skip-unreachable",
@@ -57,11 +68,11 @@ class Command(DisconnectCommand):
             return self.disconnect(args)
         question = _("Type %s to delete all this: ")
         lines = list(_removal_lines(removal))
-        if removal.suggests_snapshot and not args.snapshot:
-            lines.append(_("No final snapshot is taken, unless you add --snapshot."))
+        if args.snapshot is False:
+            lines.append(_("No final snapshot is taken."))
         if args.confirm is None and self.terminal.is_interactive():
             problems = preview_delete_problems(self.actor, args.name)
-            lines += (translate(one.text) for one in problems if one.is_advisory)
+            lines += (translate(one.text) for one in problems)
         confirm = read_confirmation(self, args, removal.name, question, lines)
 
         def delete(accept: tuple[str, ...]) -> Operation:

@@ -33,7 +33,7 @@ class DisconnectCommand(OperationStartCommand):
             args.name,
             confirm=read_confirmation(self, args, removal.name, question),
             generation=removal.generation,
-            snapshot=args.snapshot,
+            snapshot=bool(args.snapshot),
         )
         return self.report_operation(args, operation)
 

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 from clusters.core.errors import NotFoundError
 from clusters.core.hosts.systemd_layout import unit_name, volume_dir
+from clusters.core.provisioning.final_snapshot import FINAL_SNAPSHOT_DAYS
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData
 from clusters.core.text import say
 from clusters.models import Cluster, Host
@@ -56,9 +57,16 @@ class RemovalView:
 
     @property
     def suggests_snapshot(self) -> bool:
-        """Return whether the data is removed, and a final snapshot can be taken."""
-        is_creating = self.running is not None and self.running.kind == "create"
-        return self.is_managed and not (self.is_taken_over or is_creating)
+        """Return whether the data is removed, so that forms preselect a snapshot."""
+        return self.is_managed and not self.is_taken_over
+
+    @property
+    def snapshot_days(self) -> int:
+        return FINAL_SNAPSHOT_DAYS
+
+    def to_snapshot_choice(self, *, is_ticked: bool) -> bool | None:
+        """Return the choice that a form's checkbox means; None is the default."""
+        return None if is_ticked and self.suggests_snapshot else is_ticked
 
 
 def preview_removal(name: str) -> RemovalView:

@@ -14,6 +14,7 @@ from clusters.core.backups.destination_fields import (
     SECRET_FIELDS,
 )
 from clusters.core.backups.destinations import (
+    ENCRYPTS_BY_DEFAULT,
     DestinationRequest,
     build_destination_request,
 )
@@ -149,11 +150,8 @@ class DestinationForm(_CredentialsForm):
 
     @property
     def encrypts(self) -> bool:
-        """Return whether to encrypt; without a choice, whether a passphrase is
-        given.
-        """
         choice = self.data.get("encrypt")
-        return choice != "no" if choice else bool(self.data.get("passphrase"))
+        return choice != "no" if choice else ENCRYPTS_BY_DEFAULT
 
     @property
     def invalid_fields(self) -> list[forms.BoundField]:
@@ -211,7 +209,7 @@ class DestinationForm(_CredentialsForm):
         values = self.get_values() | {"name": self.cleaned_data.get("name", "")}
         for name in _HIDDEN_FIELDS[self.chosen_kind]:
             values[name] = DESTINATION_FIELDS[name].default
-        return build_destination_request(values)
+        return build_destination_request(values | {"encryption": self.encrypts})
 
 
 class AccessKeyForm(_CredentialsForm):

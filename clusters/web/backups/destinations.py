@@ -68,7 +68,7 @@ def destination_list(request: HttpRequest) -> HttpResponse:
 def add(request: HttpRequest) -> HttpResponse:
     """Show the form for a new destination, or add one that passes a worker's test."""
     if request.method != "POST":
-        form = DestinationForm({"kind": FOLDER, "encrypt": "yes"})
+        form = DestinationForm({"kind": FOLDER})
         form.errors.clear()
         return _render_form(request, form, HTTPStatus.OK)
     form = DestinationForm(request.POST)

@@ -18,7 +18,13 @@ from clusters import actions, queries
 from clusters.actions.policy import authorize_action
 from clusters.actions.provisioning.dependents import preview_delete_problems
 from clusters.core.auth.state import PANEL_USER
-from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
+from clusters.core.errors import (
+    ConflictError,
+    IdempotencyError,
+    NotFoundError,
+    Problem,
+    SpecError,
+)
 from clusters.core.text import say
 from clusters.models.guards.protection import describe_protection, require_unprotected
 from clusters.queries.clusters.credentials import cluster_credentials
@@ -141,7 +147,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
             name,
             confirm=cleaned.get("confirm", ""),
             generation=cleaned.get("generation"),
-            snapshot=cleaned.get("snapshot", False),
+            snapshot=_read_snapshot_choice(name, is_ticked=cleaned["snapshot"]),
             skip_unreachable="skip_unreachable" in request.POST,
             accept=request.POST.getlist("accept"),
         )
@@ -163,6 +169,13 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
             status=error_status(error),
         )
     return redirect("operation", operation_id=operation.pk)
+
+
+def _read_snapshot_choice(name: str, *, is_ticked: bool) -> bool | None:
+    try:
+        return queries.preview_removal(name).to_snapshot_choice(is_ticked=is_ticked)
+    except NotFoundError:  # a form that is sent again gets its first answer
+        return None if is_ticked else False
 
 
 def _back_to_tab(request: HttpRequest, name: str) -> HttpResponse:
@@ -201,6 +214,7 @@ def _render_confirmation(
         "form": form,
         "conflict": conflict,
         "kept": snapshot_total,
+        "is_unaccepted": any(one.can_accept for one in warnings),
     }
     if (connection := cluster_connection(name)) or removal.is_taken_over:
         context["endpoints"] = connection.endpoints if connection else ()

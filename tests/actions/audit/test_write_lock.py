@@ -9,11 +9,11 @@ from clusters.actions.backups import destinations
 from clusters.actions.discovery import stores
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.request import StoreRequest
 from clusters.models import AuditEntry
+from tests.support.backups.destination_requests import destination_request
 from tests.support.builders import make_actor
 
 pytestmark = pytest.mark.quick
@@ -30,7 +30,7 @@ def add_store(actor, _folder):
 
 
 def add_destination(actor, folder):
-    request = DestinationRequest(
+    request = destination_request(
         name="extra",
         where=DestinationAddress(address=str(folder)),
         secrets=DestinationSecrets(),

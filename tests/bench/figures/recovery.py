@@ -188,7 +188,7 @@ class Run:
         api, path = self.stage.api, f"/clusters/{name}/"
         if api.rest.find(path) is None:
             return  # a failed create was rolled back
-        response = api.rest.call("DELETE", f"{path}?confirm={name}")
+        response = api.rest.call("DELETE", f"{path}?confirm={name}&snapshot=false")
         self.members.hasten(name)
         api.follow(response["operation"])
 

@@ -4,10 +4,10 @@ import pytest
 
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
     destination_problems,
 )
+from tests.support.backups.destination_requests import destination_request
 
 pytestmark = pytest.mark.quick
 
@@ -17,7 +17,7 @@ KEY = {"access_key": "id", "secret_key": "secret"}
 def problems(name="offsite", address="/mnt/nas", passphrase="", **fields):
     names = ("access_key", "secret_key")
     secrets = {n: fields.pop(n) for n in names if n in fields}
-    request = DestinationRequest(
+    request = destination_request(
         name=name,
         where=DestinationAddress(address=address, **fields),
         secrets=DestinationSecrets(passphrase=passphrase, **secrets),

@@ -133,7 +133,7 @@ def test_larger_rule_deletes_no_additional_snapshots(taken, rule, more):
 
 
 @given(st.lists(SETS, max_size=3), st.integers(0, 2000))
-def test_size_cap_deletes_the_oldest_first(several, most):
+def test_size_cap_is_met_and_spares_the_newest(several, most):
     clusters = {
         str(n): [Taken(key=f"{n}/{o.key}", at=o.at, size=o.size) for o in taken]
         for n, taken in enumerate(several)
@@ -142,10 +142,7 @@ def test_size_cap_deletes_the_oldest_first(several, most):
     expired = surplus(clusters, most)
     rest = remaining(everything, expired)
     for taken in clusters.values():
-        assert not taken or remaining(taken, expired)
-    for taken in clusters.values():
-        lost = [one for one in expired if one in taken]
-        assert lost == sorted(taken, key=lambda o: (o.at, o.key))[: len(lost)]
+        assert not taken or max(taken, key=lambda o: (o.at, o.key)) in rest
     newest = [max(t, key=lambda o: (o.at, o.key)) for t in clusters.values() if t]
     if retention.total_size(newest) <= most:
         assert retention.total_size(rest) <= most
@@ -160,7 +157,43 @@ def history(name, size, count, **known):
 
 def test_size_cap_deletes_from_the_largest_cluster():
     clusters = {"small": history("s", 1, 30), "large": history("l", 134, 10)}
-    assert [one.key for one in surplus(clusters, 1000)] == ["l9", "l8", "l7"]
+    assert [one.key for one in surplus(clusters, 1000)] == ["l8", "l7", "l6"]
+
+
+def live_under_cap(files, days, rule):
+    """Return the ages in hours that hourly snapshots have after so many days."""
+    kept = []
+    for hour in range(days * 24):
+        now = NOW + hour * HOUR
+        kept.append(Taken(key=f"{hour:05}", at=now, size=1))
+        kept = remaining(kept, dropped(kept, rule, now=now))
+        kept = remaining(kept, surplus({"a": kept}, files, now=now, rules={"a": rule}))
+    return sorted((now - one.at) // HOUR for one in kept)
+
+
+@pytest.mark.parametrize("days", [30, 150])
+def test_size_cap_thins_the_hourly_snapshots_first(days):
+    uncapped = live_under_cap(1000, days, RetentionRule())
+
+    ages = live_under_cap(20, days, RetentionRule())
+
+    assert len(ages) == 20
+    assert ages[:8] == list(range(8))
+    assert {age for age in uncapped if age >= 24} <= set(ages)
+    assert ages[-1] <= 28 * 24
+
+
+def test_a_tight_cap_thins_the_daily_snapshots_next_and_keeps_the_oldest():
+    taken = snapshots_every(1, 30 * 24)
+    taken = remaining(taken, dropped(taken, RetentionRule()))
+    weekly = remaining(taken, dropped(taken, RetentionRule(hourly=0, daily=0)))
+
+    assert remaining(taken, surplus({"a": taken}, 10 * len(weekly))) == weekly
+    assert remaining(taken, surplus({"a": taken}, 20)) == [taken[0], taken[-1]]
+
+
+def test_a_tight_cap_does_not_keep_its_oldest_snapshot_forever():
+    assert live_under_cap(3, 70, RetentionRule())[-1] <= 28 * 24
 
 
 @pytest.mark.parametrize(
@@ -188,7 +221,7 @@ def test_the_last_one_before_a_drop_in_keys_stays_thirty_days():
         for n, keys in enumerate((300, 500, 0, 0))
     ]
     assert [o.key for o in dropped(taken, NOTHING, now=NOW + 29 * DAY)] == ["0", "2"]
-    assert [o.key for o in surplus({"a": taken}, 0)] == ["0", "2"]
+    assert [o.key for o in surplus({"a": taken}, 0)] == ["2", "0"]
     assert len(dropped(taken, NOTHING, now=NOW + 31 * DAY)) == 3
 
 

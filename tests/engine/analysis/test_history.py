@@ -10,7 +10,6 @@ from clusters import actions
 from clusters.core.analysis.results import RowKind
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.errors import BackendError, PanelError
@@ -22,6 +21,7 @@ from clusters.models import Destination, Snapshot
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.etcd_files.test_history_usage import bytes_of, puts, snapshot_of
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.stored_snapshots import store_snapshot
 from tests.support.external.external_etcd import running_etcd
 
@@ -96,7 +96,7 @@ def test_a_baseline_that_cannot_be_read_leaves_a_gap(store, spoil, code):
 
 def test_a_snapshot_at_a_destination_is_awaited(store, tmp_path_factory, monkeypatch):
     where = DestinationAddress(address=str(tmp_path_factory.mktemp("nas")))
-    request = DestinationRequest(name="nas", where=where, secrets=DestinationSecrets())
+    request = destination_request(name="nas", where=where, secrets=DestinationSecrets())
     actions.add_destination(ACTOR, request)
     snapshot, catalog = store(puts(b"/a/%d", 10)), wiring.get_snapshot_catalog()
     sync_destinations()

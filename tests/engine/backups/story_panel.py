@@ -10,7 +10,6 @@ from django.db import transaction
 from clusters import actions
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.engine import wiring
@@ -26,6 +25,7 @@ from clusters.models import (
 )
 from tests.engine.backups.stored_files import PASSPHRASE
 from tests.engine.conftest import ACTOR
+from tests.support.backups.destination_requests import destination_request
 
 NO_CAP, MAX_SYNCS = 1 << 40, 12
 
@@ -61,7 +61,7 @@ class StoryPanel:
     def _add_destination(self, folder=None):
         where = DestinationAddress(address=str(folder or self.vault))
         secrets = DestinationSecrets(passphrase=PASSPHRASE)
-        request = DestinationRequest(name="vault", where=where, secrets=secrets)
+        request = destination_request(name="vault", where=where, secrets=secrets)
         actions.add_destination(ACTOR, request)
 
     @contextmanager

@@ -15,7 +15,6 @@ from clusters.core.backups.change_log import GapReason, name_log
 from clusters.core.backups.choice import choose
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
@@ -44,6 +43,7 @@ from tests.engine.backups.test_damage_sequences import SIZE, Story
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.support.alerts.alert_evaluation import Evaluations
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.key_files import flip_byte, lock_quickly
 from tests.support.backups.stored_snapshots import store_snapshot
 
@@ -295,7 +295,7 @@ def test_a_new_destination_gets_a_newest_snapshot_that_is_only_at_another(story)
     assert warning.code == "only_copies"
     (other := story.folder / "other").mkdir()
     where = DestinationAddress(address=str(other))
-    request = DestinationRequest(name="b", where=where, secrets=DestinationSecrets())
+    request = destination_request(name="b", where=where, secrets=DestinationSecrets())
     actions.add_destination(ACTOR, request)
     sync_destinations()
     assert (other / story.originals[0].path).exists()

@@ -13,7 +13,6 @@ from clusters import actions, queries
 from clusters.backups.destination import SnapshotDestination
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.errors import BackendError, SpecError
@@ -25,6 +24,7 @@ from clusters.engine.backups.interruption import Interrupted
 from clusters.models import Destination, Snapshot, SnapshotCopy
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.manifests import manifest
 from tests.support.backups.s3 import KEY, bucket_at, s3_server
 from tests.support.backups.s3_proxy import s3_proxy
@@ -43,7 +43,8 @@ def nas(home, tmp_path):
     (tmp_path / "nas").mkdir()
     where = DestinationAddress(address=str(tmp_path / "nas"))
     actions.add_destination(
-        ACTOR, DestinationRequest(name="nas", where=where, secrets=DestinationSecrets())
+        ACTOR,
+        destination_request(name="nas", where=where, secrets=DestinationSecrets()),
     )
     sync_destinations()
     return SnapshotDestination(where, DestinationSecrets())
@@ -229,7 +230,7 @@ def test_without_upload_checksums_every_copy_is_read_back(home, tmp_path):
     with s3_server(tmp_path) as server, s3_proxy(server, no_checksums) as url:
         where = bucket_at(url, "etcd")
         actions.add_destination(
-            ACTOR, DestinationRequest(name="s3", where=where, secrets=KEY)
+            ACTOR, destination_request(name="s3", where=where, secrets=KEY)
         )
         sync_destinations()
     destination = Destination.objects.get()

@@ -11,7 +11,6 @@ from clusters import actions, queries, tasks
 from clusters.backups.destination import SnapshotDestination
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.errors import NotFoundError, SpecError
@@ -20,6 +19,7 @@ from clusters.engine.backups import destination_sync, sync_process
 from clusters.management.commands import add_destination
 from clusters.models import Destination, Snapshot
 from tests.engine.conftest import ACTOR
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.panel_archives import PASSPHRASE, passphrase_file  # noqa: F401 (a fixture)
 
 
@@ -36,7 +36,7 @@ def add(home, tmp_path, passphrase_file):  # noqa: F811 (the fixture)
     def ask(name="nas", passphrase=""):
         folder = tmp_path / name
         folder.mkdir(exist_ok=True)
-        request = DestinationRequest(
+        request = destination_request(
             name=name,
             where=DestinationAddress(address=str(folder)),
             secrets=DestinationSecrets(passphrase=passphrase),

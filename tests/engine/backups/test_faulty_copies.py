@@ -21,7 +21,6 @@ from clusters.backups.destination import SnapshotDestination
 from clusters.core.backups.change_log import GapReason, Segment, name_log
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.backups.drill import DrillReport
@@ -47,6 +46,7 @@ from clusters.queries.backups.destination_repair import destination_repair
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.management import conftest as commands
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.key_files import flip_byte, lock_quickly
 
 PASSPHRASE, OTHER = "correct horse", "another passphrase"
@@ -80,7 +80,7 @@ def vault(monkeypatch, settings, tmp_path, form, passphrase):
     where = DestinationAddress(address=str(folder))
     secrets = DestinationSecrets(passphrase=passphrase)
     actions.add_destination(
-        ACTOR, DestinationRequest(name="vault", where=where, secrets=secrets)
+        ACTOR, destination_request(name="vault", where=where, secrets=secrets)
     )
     actions.approve_destination(ACTOR, "vault", approved=bool(passphrase))
     sync_destinations()
@@ -326,7 +326,7 @@ def test_a_segment_is_given_up_only_if_every_copy_is_damaged(
     (other := vault.with_name("other")).mkdir()
     where, secrets = DestinationAddress(address=str(other)), DestinationSecrets()
     actions.add_destination(
-        ACTOR, DestinationRequest(name="other", where=where, secrets=secrets)
+        ACTOR, destination_request(name="other", where=where, secrets=secrets)
     )
     last = ChangeSegment.objects.latest("until")
     cluster, segment = last.cluster_uuid, replace(last.segment, first=4)  # empty
@@ -357,7 +357,7 @@ def test_a_segment_is_given_up_only_if_every_copy_is_damaged(
     if damaged == 2:
         address = DestinationAddress(address=str(spare))
         actions.add_destination(
-            ACTOR, DestinationRequest(name="spare", where=address, secrets=secrets)
+            ACTOR, destination_request(name="spare", where=address, secrets=secrets)
         )
         sync_destinations()
         assert ChangeSegment.intact(cluster).filter(pk=row.pk).exists()
@@ -392,7 +392,7 @@ def test_a_destination_before_its_first_sync_has_no_faults(vault):
     shutil.rmtree(vault)
     vault.mkdir()
     actions.add_destination(
-        ACTOR, DestinationRequest(name="vault", where=where, secrets=secrets)
+        ACTOR, destination_request(name="vault", where=where, secrets=secrets)
     )
     assert (drill(), contents(vault)) == ([], {})
 

@@ -15,7 +15,6 @@ from clusters.backups import destination
 from clusters.backups.encryption import decrypt_stream, encrypt_stream
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.backups.restore_settings import RestoreSettings
@@ -39,6 +38,7 @@ from clusters.queries.backups.restore_preview import preview_restore
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.engine.health.test_outdated_definition import back_up
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.key_files import lock_quickly
 
 pytestmark = pytest.mark.guarantee
@@ -54,7 +54,7 @@ def add(monkeypatch, settings, tmp_path):
 
     def add_folder(name, passphrase="correct horse"):
         (folder := tmp_path / name).mkdir(exist_ok=True)
-        request = DestinationRequest(
+        request = destination_request(
             name=name,
             where=DestinationAddress(address=str(folder)),
             secrets=DestinationSecrets(passphrase=passphrase),

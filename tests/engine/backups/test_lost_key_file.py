@@ -22,7 +22,6 @@ from clusters.backups.destination import SnapshotDestination, encode_marker
 from clusters.backups.repairable_destination import RepairableDestination
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
@@ -53,6 +52,7 @@ from tests.engine.backups.test_faulty_copies import (
     is_readable_with,
 )
 from tests.engine.conftest import ACTOR
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.key_files import flip_byte, lock_quickly
 
 pytestmark = pytest.mark.guarantee
@@ -77,7 +77,7 @@ def remove(*accept):
 def add_again(folder, passphrase=PASSPHRASE):
     where = DestinationAddress(address=str(folder))
     secrets = DestinationSecrets(passphrase=passphrase)
-    request = DestinationRequest(name="vault", where=where, secrets=secrets)
+    request = destination_request(name="vault", where=where, secrets=secrets)
     actions.add_destination(ACTOR, request)
     return sync()
 

@@ -18,7 +18,6 @@ from clusters.backups.destination import SnapshotDestination
 from clusters.backups.epoch_records import EpochDestination
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.engine.backups import archive_sync
@@ -29,6 +28,7 @@ from clusters.queries.checkup.report import checkup_report
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.support import builders
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.panel_archives import (
     PASSPHRASE,
     passphrase_file,  # noqa: F401 (a fixture)
@@ -59,7 +59,7 @@ def approved(vault):
 
 def add_destination(where, **access):
     secrets = DestinationSecrets(passphrase=PASSPHRASE, **access)
-    request = DestinationRequest(name="vault", where=where, secrets=secrets)
+    request = destination_request(name="vault", where=where, secrets=secrets)
     actions.add_destination(ACTOR, request)
 
 

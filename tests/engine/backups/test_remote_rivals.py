@@ -11,7 +11,6 @@ from clusters.backups.replay import Replay
 from clusters.backups.snapshot_files import open_intact
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.backups.point_in_time import UnknownLeases
@@ -22,6 +21,7 @@ from clusters.models import Snapshot, SnapshotCopy
 from tests.engine.backups import test_restore as restores
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
+from tests.support.backups.destination_requests import destination_request
 from tests.support.etcd_files.written_snapshots import write_history
 
 snapshot_dir, taken = restores.snapshot_dir, restores.taken
@@ -34,7 +34,7 @@ def copy(taken, snapshot_dir, tmp_path_factory):
     """Return the snapshot's only file, which is at a destination."""
     nas = tmp_path_factory.mktemp("nas")
     where = DestinationAddress(address=str(nas))
-    request = DestinationRequest(name="nas", where=where, secrets=DestinationSecrets())
+    request = destination_request(name="nas", where=where, secrets=DestinationSecrets())
     actions.add_destination(ACTOR, request)
     sync_destinations()
     for file in snapshot_dir.glob("*/*.*"):

@@ -112,9 +112,7 @@ def test_a_delete_during_a_create_does_not_skip_its_snapshot(
     create, finish, admin_client
 ):
     creating = create("b")
-    assert (
-        not admin_client.get("/clusters/b/delete/").context["form"]["snapshot"].value()
-    )
+    assert admin_client.get("/clusters/b/delete/").context["form"]["snapshot"].value()
     with pytest.raises(ConflictError, match="being created"):
         actions.delete_cluster(ACTOR, "b", confirm="b", snapshot=True)
     assert finish(creating).state == "succeeded"

@@ -30,7 +30,6 @@ from clusters.core.backups.change_log import CLOCK_STEP_SECONDS
 from clusters.core.backups.choice import choose
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.backups.key_restore import KeySelection
@@ -73,6 +72,7 @@ from tests.engine.external.test_routes import grpc_proxy
 from tests.engine.keyspace import key_restore
 from tests.management import conftest as commands
 from tests.support import dependencies
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.key_files import flip_byte
 from tests.support.etcd_files.samples import LINES
 from tests.support.external.external_etcd import running_etcd
@@ -587,7 +587,7 @@ def add_destination(folder, **secrets):
     folder.mkdir(exist_ok=True)
     actions.add_destination(
         ACTOR,
-        DestinationRequest(
+        destination_request(
             name="nas",
             where=DestinationAddress(address=str(folder)),
             secrets=DestinationSecrets(**secrets),

@@ -10,7 +10,7 @@ from django.db.models import F
 
 from clusters import actions, queries
 from clusters.core.backups.change_log import Segment
-from clusters.core.backups.destinations import DestinationAddress, DestinationRequest
+from clusters.core.backups.destinations import DestinationAddress
 from clusters.engine.change_log import recorder
 from clusters.models import ChangeRecorder, ChangeSegment, Destination
 from tests.engine.change_log import change_logs
@@ -20,6 +20,7 @@ from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
 from tests.engine.keyspace import key_restore
 from tests.management import conftest as commands
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.s3 import KEY, bucket_at, s3_server
 from tests.support.backups.s3_proxy import s3_proxy
 from tests.up.panels import until
@@ -58,7 +59,7 @@ def requests(server, tmp_path, transactional_db):
 
 
 def add_bucket(where):
-    request = DestinationRequest(name="offsite", where=where, secrets=KEY)
+    request = destination_request(name="offsite", where=where, secrets=KEY)
     actions.add_destination(ACTOR, request)
 
 

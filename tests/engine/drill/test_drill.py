@@ -21,7 +21,6 @@ from clusters.actions.backups.drill_schedule import set_drill_schedule
 from clusters.backups import destination, object_stores
 from clusters.backups.destination_errors import RangeIgnoredError
 from clusters.backups.folder import SnapshotFolder
-from clusters.core.backups.destinations import DestinationRequest
 from clusters.core.errors import ConflictError, NotFoundError, Unavailable
 from clusters.core.plan import StepKind
 from clusters.core.plan.step_rules import STEPS
@@ -51,6 +50,7 @@ from tests.engine.backups import test_destination_sync as syncs
 from tests.engine.backups.test_bulk_writes import write
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.key_files import flip_byte, lock_quickly
 from tests.support.backups.s3 import KEY, bucket_at
 
@@ -583,7 +583,7 @@ def test_a_bucket_that_hangs_fails_the_drill(take, drill, monkeypatch):
     with socket.create_server(("127.0.0.1", 0)) as silent:
         where = bucket_at(f"http://127.0.0.1:{silent.getsockname()[1]}", "drill")
         actions.add_destination(
-            ACTOR, DestinationRequest(name="s3", where=where, secrets=KEY)
+            ACTOR, destination_request(name="s3", where=where, secrets=KEY)
         )
         report = drill()
     assert (report.code, report.files) == ("place_silent", ()), report

@@ -8,7 +8,6 @@ import pytest
 from clusters import actions, queries
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.backups.restore_settings import RestoreSettings
@@ -28,6 +27,7 @@ from tests.engine.external import backups
 from tests.engine.external.backups import connect, read_manifests
 from tests.engine.external.test_routes import grpc_proxy, survey_again
 from tests.support import dependencies
+from tests.support.backups.destination_requests import destination_request
 from tests.support.environment.offline import REPOSITORY
 from tests.support.etcd.tcp_balancer import tcp_balancer
 from tests.support.external.external_etcd import ROOT_PASSWORD, running_etcd
@@ -100,7 +100,7 @@ def test_new_panel_verifies_and_restores_the_snapshot_of_a_disconnected_cluster(
     (tmp_path / "nas").mkdir()
     where = DestinationAddress(address=str(tmp_path / "nas"))
     settings.PANEL_HOME = tmp_path / "home"
-    destination = DestinationRequest(
+    destination = destination_request(
         name="nas", where=where, secrets=DestinationSecrets()
     )
     actions.add_destination(ACTOR, destination)

@@ -16,7 +16,6 @@ from clusters.actions.backups.key_restore import preview_key_restore
 from clusters.backups import key_restore as writing
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.backups.key_comparison import KeyState
@@ -43,6 +42,7 @@ from clusters.models import (
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.engine.keyspace import key_restore
+from tests.support.backups.destination_requests import destination_request
 from tests.support.external.external_etcd import running_etcd
 
 pytestmark = pytest.mark.real
@@ -457,7 +457,7 @@ def test_encrypted_snapshot_at_a_destination_is_downloaded(keys, tmp_path_factor
     where = DestinationAddress(address=str(tmp_path_factory.mktemp("nas")))
     secrets = DestinationSecrets(passphrase="a long passphrase")
     actions.add_destination(
-        ACTOR, DestinationRequest(name="nas", where=where, secrets=secrets)
+        ACTOR, destination_request(name="nas", where=where, secrets=secrets)
     )
     keys.put({"a": b"1"})
     keys.take_snapshot()

@@ -38,6 +38,7 @@ NOTHING_LEFT = {"instances": [], "networks": [], "volumes": []}
 @pytest.fixture
 def remove(finish):
     def run(**options):
+        options = {"snapshot": False, **options}
         return finish(actions.delete_cluster(ACTOR, "a", confirm="a", **options))
 
     return run
@@ -107,11 +108,11 @@ def test_an_attached_container_is_named_and_detached_with_consent(
     assert world.things() == NOTHING_LEFT | {"instances": ["app"]}
 
 
-def test_a_stopped_container_needs_no_consent(cluster, world, remove, live_reads):
+def test_a_stopped_container_is_named(cluster, world, remove, live_reads):
     world.add_instance("app", "a-net")
     world.crash("app")
 
-    done = remove()
+    done = remove(accept=CONSENT)
 
     assert done.state == "succeeded"
     assert "until they are detached from it: app." in done.explanation
@@ -251,19 +252,6 @@ def test_the_final_snapshot_has_the_writes_that_followed_the_first(
     assert done.final_snapshot == str(last.pk)
 
 
-def test_a_delete_says_if_it_could_not_save_the_last_writes(
-    cluster, world, remove, after
-):
-    volumes = [f"a-etcd{number}-data" for number in (1, 2, 3)]
-    after(StepKind.COPY_FIRST, lambda: [world.refuse("rescue", v) for v in volumes])
-
-    done = remove(snapshot=True)
-
-    assert done.state == "succeeded"
-    assert "may lack the last writes" in done.explanation
-    assert final_snapshots() == [done.final_snapshot]
-
-
 def test_a_retry_reuses_the_snapshot_of_erased_data(cluster, world, remove, retry):
     write(world)
     world.refuse("remove_volume", "a-etcd2-data")
@@ -398,7 +386,7 @@ def test_rest_and_the_command_ask_for_consent(cluster, world, api, manage, finis
     assert [found["final_snapshot"]] == final_snapshots()
 
 
-def test_a_foreign_unit_on_the_data_stops_the_page_but_no_program(
+def test_a_foreign_unit_on_the_data_stops_the_page_and_programs(
     admin,
     api,  # noqa: F811
     monkeypatch,
@@ -410,14 +398,14 @@ def test_a_foreign_unit_on_the_data_stops_the_page_but_no_program(
     page = admin.post("/clusters/a/delete/", {"confirm": "a"})
 
     assert "disconnect the cluster instead" in page.text
+    assert "The cluster was not deleted." in page.root.id("refused").text
     assert page.root.one("input", name="accept", value="data_used_elsewhere")
     assert not Operation.objects.filter(kind="delete").exists()
     answer = api.send("DELETE", "/clusters/a/?confirm=a")
-    assert answer.status_code == 202
-    assert [one["code"] for one in answer.json()["warnings"]] == ["data_used_elsewhere"]
+    assert (answer.status_code, answer.json()["code"]) == (400, "data_used_elsewhere")
 
 
-def test_the_page_deletes_once_an_advisory_warning_is_accepted(admin, monkeypatch):
+def test_the_page_deletes_once_a_warning_is_accepted(admin, monkeypatch):
     unit = {"name": "a.service", "host": "m1", "volume": "data"}
     read = SimpleNamespace(result=[to_wire(Dependent(**unit))])
     monkeypatch.setattr(dependents, "_read", lambda rows: dict.fromkeys(rows, read))
@@ -428,7 +416,7 @@ def test_the_page_deletes_once_an_advisory_warning_is_accepted(admin, monkeypatc
 
 
 @pytest.mark.usefixtures("cluster")
-def test_a_terminal_shows_an_advisory_warning_before_it_asks(manage, monkeypatch):  # noqa: F811
+def test_a_terminal_shows_a_warning_before_it_asks(manage, monkeypatch):  # noqa: F811
     unit = {"name": "a.service", "host": "m1", "volume": "data"}
     read = SimpleNamespace(result=[to_wire(Dependent(**unit))])
     monkeypatch.setattr(dependents, "_read", lambda rows: dict.fromkeys(rows, read))

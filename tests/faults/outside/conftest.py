@@ -39,7 +39,9 @@ def outside(tmp_path_factory, hold_points):
 def name(outside):
     chosen = unique("f")
     yield chosen
-    status, answer = outside.ask("DELETE", f"/clusters/{chosen}/?confirm={chosen}")
+    status, answer = outside.ask(
+        "DELETE", f"/clusters/{chosen}/?confirm={chosen}&snapshot=false"
+    )
     if status == 202:
         outside.ended(answer["operation"])
     remove_containers(chosen)

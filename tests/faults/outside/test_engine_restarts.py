@@ -84,7 +84,9 @@ def name(engine, driven):
     yield chosen
     if engine.process.poll() is not None:
         engine.start()
-    status, answer = driven.ask("DELETE", f"/clusters/{chosen}/?confirm={chosen}")
+    status, answer = driven.ask(
+        "DELETE", f"/clusters/{chosen}/?confirm={chosen}&snapshot=false"
+    )
     if status == 202:
         driven.ended(answer["operation"])
     remove_containers(chosen, NAME)

@@ -57,5 +57,5 @@ def name(panel):
     yield chosen
     for row in panel.get("/clusters/")["results"]:
         if row["name"].startswith(chosen):
-            path = f"/clusters/{row['name']}/?confirm={row['name']}"
+            path = f"/clusters/{row['name']}/?confirm={row['name']}&snapshot=false"
             panel.run("DELETE", path).require_success()

@@ -112,7 +112,8 @@ def unwritable_snapshots(panel, name):
 def destination(panel, name, folder):
     """Add a folder as a destination, and wait for its first copies."""
     folder.mkdir()
-    body, path = {"name": name, "address": str(folder)}, f"/destinations/{name}/"
+    body = {"name": name, "address": str(folder), "encryption": False}
+    path = f"/destinations/{name}/"
     status, answer = panel.ask("POST", "/destinations/", body)
     assert status == 201, answer
     try:

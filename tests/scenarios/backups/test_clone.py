@@ -19,7 +19,9 @@ ONE = {"size": 1, "accept": ["size_one"]}
 def copy(embedded):
     """A name for the clone, which is deleted after the test."""
     yield (chosen := unique("copy"))
-    status, answer = embedded.ask("DELETE", f"/clusters/{chosen}/?confirm={chosen}")
+    status, answer = embedded.ask(
+        "DELETE", f"/clusters/{chosen}/?confirm={chosen}&snapshot=false"
+    )
     if status == 202:
         embedded.succeeded(answer["operation"])
     remove_containers(chosen)

@@ -20,7 +20,8 @@ from tests.up.panels import until
 
 @pytest.fixture
 def nas(discovery_panel, tmp_path):
-    driven, body = discovery_panel.driven, {"name": "nas", "address": str(tmp_path)}
+    driven = discovery_panel.driven
+    body = {"name": "nas", "address": str(tmp_path), "encryption": False}
     assert driven.ask("POST", "/places/", body)[0] == 201
     yield
     driven.ask("DELETE", "/places/nas/?confirm=nas")

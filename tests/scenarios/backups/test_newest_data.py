@@ -132,7 +132,12 @@ def test_a_wrong_clock_deletes_nothing_and_an_older_database_recovers_the_newest
 
     path, panel = f"/clusters/{name}", driven.panel
     assert (
-        driven.ask("POST", "/places/", {"name": "nas", "address": str(nas)})[0] == 201
+        driven.ask(
+            "POST",
+            "/places/",
+            {"name": "nas", "address": str(nas), "encryption": False},
+        )[0]
+        == 201
     )
     create_alone(driven, name)
     kept = write(driven, name, 3)

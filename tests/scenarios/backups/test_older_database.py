@@ -237,7 +237,7 @@ def test_a_delete_keeps_the_data_of_an_etcd_on_other_ports_until_that_stops(
     (member,) = find_member_processes(panel, name)
     command, endpoint = member.cmdline(), f"127.0.0.1:{free_port()}"
     kill([member])
-    path = f"/clusters/{name}/?confirm={name}"
+    path = f"/clusters/{name}/?confirm={name}&snapshot=false"
     with ExitStack() as by_hand:
         start_forced(by_hand, [*command, f"--listen-client-urls=http://{endpoint}"])
         put(endpoint, "by-hand")

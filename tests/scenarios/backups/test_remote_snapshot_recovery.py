@@ -29,7 +29,7 @@ def nas(tmp_path_factory):
 
 def create(driven, nas):
     """Create the cluster and its destination; return the members, the leader last."""
-    body = {"name": "nas", "address": str(nas)}
+    body = {"name": "nas", "address": str(nas), "encryption": False}
     assert driven.ask("POST", "/places/", body)[0] == 201
     driven.succeeded(driven.create("a", "local", **ports()))
     until(lambda: any(row["is_leader"] for row in driven.members("a")))

@@ -39,6 +39,7 @@ def test_operations_run_during_long_uploads_to_all_destinations(tmp_path):
             body = {
                 "name": destination,
                 "address": f"{url}/{BUCKET}/{destination}",
+                "encryption": False,
                 **key,
             }
             assert driven.ask("POST", "/places/", body)[0] == 201

@@ -113,7 +113,7 @@ def test_without_a_later_backup_it_warns_and_offers_all_keys(driven, page, tmp_p
     path, later = f"/clusters/{name}", snapshots(driven, name)[0]["id"]
     until(lambda: driven.ask("DELETE", f"/snapshots/{later}/")[0] < 300)
     warning = "only 1 key, after a sharp drop from 301. The cluster later had 301."
-    place = {"name": "nas", "address": str(tmp_path)}
+    place = {"name": "nas", "address": str(tmp_path), "encryption": False}
     assert driven.ask("POST", "/places/", place)[0] == 201
     until(lambda: any(tmp_path.glob("*/*.db")))
     assert warning in driven.manage("drill_cluster", name, "--wait")

@@ -153,7 +153,9 @@ def test_the_instructions_end_with_a_cluster_that_the_panel_leaves_alone(
         refused = panel.ask("POST", f"/clusters/{name}/start/", {})[1]
         assert refused["code"] == "runs_outside_panel"
         # A delete is refused while Compose has the volumes.
-        status, answer = panel.ask("DELETE", f"/clusters/{name}/?confirm={name}")
+        status, answer = panel.ask(
+            "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=false"
+        )
         if status == 202:
             until(
                 lambda: panel.get(f"/operations/{answer['operation']}/")["finished_at"]

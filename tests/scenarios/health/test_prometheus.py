@@ -245,7 +245,11 @@ def test_every_dashboard_query_returns_data(site, tmp_path):
     run(site.panel, "/clusters/shop/snapshots/")
     newest = site.panel.get("/clusters/shop/snapshots/")["results"][0]
     run(site.panel, f"/snapshots/{newest['id']}/verify/")
-    site.panel.ask("POST", "/destinations/", {"name": "nas", "address": str(tmp_path)})
+    site.panel.ask(
+        "POST",
+        "/destinations/",
+        {"name": "nas", "address": str(tmp_path), "encryption": False},
+    )
     path = "/destinations/nas/"
     until(lambda: (row := site.panel.get(path))["copies"] and not row["waiting"])
     run(site.panel, "/clusters/shop/drill/")

@@ -197,7 +197,7 @@ class Site:
     def _remove_cluster(self, name: str) -> None:
         for host in self.client.get(f"/clusters/{name}/")["hosts"]:
             assert host not in self._initial or self._has_same_disk(host)
-        path = f"/clusters/{name}/?confirm={name}"
+        path = f"/clusters/{name}/?confirm={name}&snapshot=false"
         status, answer = self.client.ask("DELETE", path)
         if status == 409:  # a repair or a scheduled snapshot is running
             self.wait_healthy(name)

@@ -8,7 +8,7 @@ def test_a_drill_passes_and_leaves_nothing_on_the_machine(site, tmp_path):
     name = site.create_cluster(site.machines[:1])
     site.submit("POST", f"/clusters/{name}/snapshots/", {})
     (nas := tmp_path / "nas").mkdir()
-    body = {"name": "offsite", "address": str(nas)}
+    body = {"name": "offsite", "address": str(nas), "encryption": False}
     assert site.client.ask("POST", "/destinations/", body)[0] == 201
     try:
         until(lambda: copies(site.client))

@@ -47,7 +47,9 @@ def test_a_delete_is_refused_for_a_mount_and_reports_other_users_of_the_data(sit
     before = [each.leftovers(name) for each in site.machines]
     machine.run(f"mkdir {data}/more; mount -t tmpfs none {data}/more")
     try:
-        status, answer = site.client.ask("DELETE", f"/clusters/{name}/?confirm={name}")
+        status, answer = site.client.ask(
+            "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=false"
+        )
         if status == 202:  # the hosts answered too late for the request
             answer = site.client.ended(answer["operation"])
     finally:

@@ -46,7 +46,9 @@ def name(driven, mirrored):
     chosen = unique("limited")
     driven.succeeded(driven.create(chosen, "docker", version=OLD))
     yield chosen
-    submit_and_wait(driven, "DELETE", f"/clusters/{chosen}/?confirm={chosen}")
+    submit_and_wait(
+        driven, "DELETE", f"/clusters/{chosen}/?confirm={chosen}&snapshot=false"
+    )
     remove_containers(chosen)
 
 

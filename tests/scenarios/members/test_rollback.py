@@ -34,7 +34,9 @@ def begin(driven):
         return name
 
     yield create
-    submit_and_wait(driven, "DELETE", f"/clusters/{name}/?confirm={name}")
+    submit_and_wait(
+        driven, "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=false"
+    )
     remove_containers(name)
 
 

@@ -44,7 +44,9 @@ def other(driven):
     """The name of a second cluster, which is removed after the test."""
     chosen = unique("other")
     yield chosen
-    status, answer = driven.ask("DELETE", f"/clusters/{chosen}/?confirm={chosen}")
+    status, answer = driven.ask(
+        "DELETE", f"/clusters/{chosen}/?confirm={chosen}&snapshot=false"
+    )
     if status == 202:
         driven.succeeded(answer["operation"])
 

@@ -64,7 +64,8 @@ def stored_keys(home):
 
 def use_every_secret(panel, name, host, folder):
     """Return the secrets that were given to the panel or returned by it."""
-    for kind, fields in (("plain", {}), ("vault", {"passphrase": PASSPHRASE})):
+    kinds = {"plain": {"encryption": False}, "vault": {"passphrase": PASSPHRASE}}
+    for kind, fields in kinds.items():
         (folder / kind).mkdir(parents=True)
         body = {"name": kind, "address": str(folder / kind), **fields}
         status, answer = panel.ask("POST", "/destinations/", body)

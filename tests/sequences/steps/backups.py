@@ -82,7 +82,7 @@ def add_destination(world: World, _: str) -> None:
     folder = world.folder / "destination"
     folder.mkdir()
     body = {"name": "second-disk", "address": str(folder)}
-    body |= {"passphrase": "a sequence test"} if world.files else {}
+    body |= {"passphrase": "a sequence test"} if world.files else {"encryption": False}
     status, answer = world.rest.ask("POST", "/places/", body)
     if status >= 400:
         raise SequenceError(f"the destination is refused: {answer}")

@@ -91,7 +91,9 @@ def _check_and_delete_copy(
         if not is_right(call(endpoint, Connection.read).keys):
             raise GuaranteeError(5, "the new cluster differs from its snapshot")
         call(endpoint, lambda etcd: etcd.put("probe", b"1"))
-    world.rest.run("DELETE", f"/clusters/{name}/?confirm={name}").require_success()
+    world.rest.run(
+        "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=false"
+    ).require_success()
 
 
 def delete(world: World, _: str) -> None:
@@ -108,7 +110,8 @@ def delete_and_restore_by_name(world: World, how: str) -> None:
 
     If `unsaved`, the snapshot after the last restore or cut-over is missing too.
     """
-    world.expect(world.request("DELETE", world.path(f"?confirm={world.name}")))
+    path = world.path(f"?confirm={world.name}&snapshot=false")
+    world.expect(world.request("DELETE", path))
     if how == "unsaved":
         delete_live_snapshots(world)
     check_latest_of_deleted(world)

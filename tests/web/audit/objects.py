@@ -13,7 +13,6 @@ from clusters import actions
 from clusters.actions.notifications.channels import ChannelRequest
 from clusters.core.backups.destinations import (
     DestinationAddress,
-    DestinationRequest,
     DestinationSecrets,
 )
 from clusters.core.cluster_finding import (
@@ -31,6 +30,7 @@ from clusters.models.tls.authorities import create_authority
 from tests.routes.rows import CANARY
 from tests.support import builders
 from tests.support.alerts.stored_alerts import store_silence
+from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.stored_snapshots import store_snapshot
 from tests.web import discovery_builders
 
@@ -61,7 +61,7 @@ def store_objects(home):
         access_key=CANARY, secret_key=CANARY, passphrase=CANARY
     )
     actions.add_destination(
-        actor, DestinationRequest(name="a", where=where, secrets=secrets)
+        actor, destination_request(name="a", where=where, secrets=secrets)
     )
     AlertRuleOverride.objects.create(rule="slow_disk", is_enabled=False)
     CheckupDismissal.objects.create(

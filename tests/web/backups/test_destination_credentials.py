@@ -40,12 +40,15 @@ def send(request, client, ann, tmp_path):
 
     def page(**values):
         path = "/destinations/new/" if "address" in values else "/destinations/az/key/"
-        return client.post(path, {"kind": "azure", **values}, follow=True).text
+        return client.post(
+            path, {"kind": "azure", "encrypt": "no", **values}, follow=True
+        ).text
 
     def rest(**values):
         method, path = (
             (client.post, "") if "address" in values else (client.patch, "az/")
         )
+        values |= {"encryption": False} if "address" in values else {}
         return method(f"/api/v1/destinations/{path}", values, "application/json").text
 
     def command(name="az", address="", secret_key="", **options):
@@ -54,8 +57,9 @@ def send(request, client, ann, tmp_path):
         loaded.actor = Actor(user=ann, via=Via.COMMAND)
         (tmp_path / "key").write_text(secret_key)
         words = filter(None, [name, address, f"--secret-key-file={tmp_path}/key"])
+        plain = ["--no-encryption"] if address else []
         with suppress(SystemExit):
-            call_command(loaded, *words, stdout=out, stderr=out, **options)
+            call_command(loaded, *words, *plain, stdout=out, stderr=out, **options)
         return out.getvalue()
 
     return {"page": page, "rest": rest, "command": command}[request.param]
@@ -159,7 +163,7 @@ def test_a_logged_traceback_has_no_signature():
 
 
 def test_a_folder_is_stored_without_fields_that_earlier_workers_reject(tmp_path):
-    call_command("add_destination", "nas", str(tmp_path))
+    call_command("add_destination", "nas", str(tmp_path), "--no-encryption")
     destination = Destination.objects.get()
     assert set(destination.where) == {
         "address",
@@ -181,13 +185,15 @@ def test_the_command_says_that_it_keeps_an_unusable_destination(
         lambda *_: Destination.objects.update(looked_at="2026-12-18T14Z", **failure),
     )
     with pytest.raises(SystemExit):
-        call_command("add_destination", "nas", str(tmp_path))
+        call_command("add_destination", "nas", str(tmp_path), "--no-encryption")
     assert "To remove it: manage.py remove_destination nas" in capsys.readouterr().err
     assert Destination.objects.exists()
 
 
 def test_the_form_asks_for_the_account_of_an_unknown_server(admin_client):
     values = {"kind": "azure", "name": "az", "address": "https://blob.invalid/backups"}
-    page = admin_client.post("/destinations/new/", values | {"secret_key": KEY})
+    page = admin_client.post(
+        "/destinations/new/", values | {"secret_key": KEY, "encrypt": "no"}
+    )
     assert list(page.context["form"].errors) == ["account"]
     assert "Enter the storage account of this URL." in page.text

@@ -11,8 +11,14 @@ from tests.support import builders
 from tests.support.backups.new_destinations import pass_destination_tests
 from tests.support.backups.stored_snapshots import store_snapshot
 
-FOLDER = {"kind": "folder", "name": "nas", "address": "/mnt/nas"}
-BUCKET = {"kind": "bucket", "name": "offsite", "address": "s3://backups"}
+NAS = {"kind": "folder", "name": "nas", "address": "/mnt/nas"}
+FOLDER = {**NAS, "encrypt": "no"}
+BUCKET = {
+    "kind": "bucket",
+    "name": "offsite",
+    "address": "s3://backups",
+    "encrypt": "no",
+}
 KEY = {"access_key": "id", "secret_key": "canary-7c1e"}
 
 
@@ -139,9 +145,7 @@ def test_a_form_error_never_turns_encryption_off(visitor, db):
 
 
 def test_unencrypted_destination_is_labeled(visitor, db):
-    visitor.post(
-        "/destinations/new/", **FOLDER, encrypt="no", passphrase="typed before"
-    )
+    visitor.post("/destinations/new/", **FOLDER, passphrase="typed before")
     assert Destination.objects.get().secrets.passphrase == ""
     assert "not encrypted" in visitor.get("/destinations/").text
 
@@ -179,7 +183,7 @@ def test_deleting_another_panels_copy_needs_acceptance(
 def test_an_admin_approves_an_encrypted_destination_for_keys(visitor, ann):
     ann.is_superuser = True
     ann.save()
-    visitor.post("/destinations/new/", **FOLDER, passphrase="correct horse")
+    visitor.post("/destinations/new/", **NAS, passphrase="correct horse")
     path = "/destinations/nas/key-approval/"
     assert path in visitor.get("/destinations/").html
     assert "The passphrase was entered by ann." in visitor.get(path).text
@@ -194,7 +198,7 @@ def test_an_admin_approves_an_encrypted_destination_for_keys(visitor, ann):
 def test_an_admin_approves_a_destination_for_panel_archives(visitor, ann):
     ann.is_superuser = True
     ann.save()
-    visitor.post("/destinations/new/", **FOLDER, passphrase="correct horse")
+    visitor.post("/destinations/new/", **NAS, passphrase="correct horse")
     Destination.objects.update(created_by=None)  # as after the user is deleted
     path = "/destinations/nas/archive-approval/"
     assert path in visitor.get("/destinations/").html

@@ -113,8 +113,10 @@ def test_new_destination_is_drilled_only_on_request(
     pass_destination_tests(monkeypatch)
     builders.snapshot_row("a", size=5 << 20)
     assert "about 5.0 MB a week" in admin_client.get("/destinations/new/").text
-    admin_client.post("/destinations/new/", {"name": "b", "address": "/b", **choice})
-    body = {"name": "c", "address": "/c", **choice}
+    admin_client.post(
+        "/destinations/new/", {"name": "b", "address": "/b", "encrypt": "no", **choice}
+    )
+    body = {"name": "c", "address": "/c", "encryption": False, **choice}
     added = api.post("/api/v1/destinations/", body, content_type=JSON).json()
     assert added["weekly_drill_bytes"] == 5 << 20
     weekly = {

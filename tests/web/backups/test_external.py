@@ -126,7 +126,14 @@ def test_adding_an_unencrypted_destination_names_the_cluster(
     monkeypatch.setattr("clusters.management.destinations.SYNC_TIMEOUT_SECONDS", 0)
     errors = io.StringIO()
     folder = str(tmp_path / "nas")
-    call_command("add_destination", "nas", folder, stdout=io.StringIO(), stderr=errors)
+    call_command(
+        "add_destination",
+        "nas",
+        folder,
+        "--no-encryption",
+        stdout=io.StringIO(),
+        stderr=errors,
+    )
     assert warning in errors.getvalue()
 
 
