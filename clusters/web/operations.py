@@ -26,7 +26,11 @@ from clusters.web.parameters import (
     return_url,
     text_param,
 )
-from clusters.web.provisioning.prefill import new_store_links, remedy_links
+from clusters.web.provisioning.prefill import (
+    needs_new_token,
+    new_store_links,
+    remedy_links,
+)
 from clusters.web.responses import get_actor, handle_panel_errors, is_partial_request
 from clusters.web.timeline import build_timeline
 
@@ -64,6 +68,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     progress = queries.operation_progress(operation_id)
     context: dict[str, Any] = {
         "operation": progress,
+        "needs_new_token": needs_new_token(progress),
         "drill": operation_drill(progress),
         "restored": find_restore_result(progress),
         "timeline": build_timeline(progress),

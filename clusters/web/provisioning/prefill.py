@@ -37,6 +37,8 @@ from clusters.web.provisioning.store_links import find_cluster_form_url, store_f
 
 # These are sent once for each value.
 _MULTI_VALUE_FIELDS = ("hosts", "accept")
+# A create fails with these if the discovery token that the user gave is unusable.
+_TOKEN_CODES = frozenset({"token_used", "token_size", "token_unknown"})
 _CREATED = (OperationKind.CREATE, OperationState.SUCCEEDED)
 # The operations that lead from members marked as removed to an upgrade.
 _CURES = {
@@ -57,7 +59,18 @@ def form_data_from_operation(operation_id: str) -> QueryDict:
     found = creates.first()
     if found is not None and found.request:
         _fill_in(data, ClusterRequest.from_json(found.request))
+        for name in ("token", "url") if found.code in _TOKEN_CODES else ():
+            data.pop(f"{PREFIX}{name}", None)
     return data
+
+
+def needs_new_token(operation: OperationProgress) -> bool:
+    """Return whether a retry would only repeat the unusable token of a create."""
+    if operation.kind != OperationKind.CREATE or operation.code not in _TOKEN_CODES:
+        return False
+    request = Operation.objects.values_list("request", flat=True).get(pk=operation.id)
+    discovery = request.get("discovery", {})
+    return bool(discovery.get("token") or discovery.get("url"))
 
 
 def create_form_url(request: ClusterRequest) -> str:
@@ -114,6 +127,7 @@ class Link:
 
     words: LazyText
     address: str
+    is_primary: bool = False
 
 
 def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
@@ -215,7 +229,10 @@ def _edit_links(operation: OperationProgress) -> Iterator[Link]:
     address = f"{reverse('cluster_create')}?{urlencode({'from': operation.id})}"
     if request.get("serves"):
         address = f"{reverse('store_new')}?{urlencode(_store_form_values(request))}"
-    yield Link(words=_("Edit and try again"), address=address)
+    if needs_new_token(operation):
+        yield Link(words=_("Use a new token…"), address=address, is_primary=True)
+    else:
+        yield Link(words=_("Edit and try again"), address=address)
 
 
 def _copy_links(request: Mapping[str, Any]) -> Iterator[Link]:

@@ -774,9 +774,9 @@ def test_process_members_have_no_image_network_or_volume():
             "panel."
         ),
         (
-            "etcd1: --initial-advertise-peer-urls | Its peer URL is "
-            "http://127.0.0.1:23801, not http://etcd1:2380, so its member ID differs "
-            "from the one in the file."
+            f"{all_three}: --initial-advertise-peer-urls | The members get other IDs "
+            "than in the file: IDs derive from the peer URLs, and processes cannot use "
+            "the services' names in them. On a Docker host, they keep their IDs."
         ),
     ):
         assert line in format_lines(reading.changed)
