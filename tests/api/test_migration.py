@@ -89,7 +89,7 @@ def test_a_cut_over_is_reported_as_a_restore_with_its_own_variant(api):
 def test_ending_keeps_both_clusters(api):
     store_migration("external", "a")
 
-    assert api.send("DELETE", PATH).status_code == 204
+    assert api.send("DELETE", f"{PATH}?accept=late_writes_uncopied").status_code == 204
 
     assert api.get(PATH).json()["code"] == "no_migration"
     assert Cluster.objects.count() == 2

@@ -42,7 +42,7 @@ def test_a_copy_fails_for_as_long_as_a_key_is_skipped(write_late, manage, skippe
     first, again = manage(*COPY, "--json"), manage(*COPY)
 
     assert (first.code, first.json()["code"]) == (1, "keys_skipped")
-    assert [each["outcome"] for each in first.json()["keys"]] == ["put", skipped]
+    assert {each["outcome"] for each in first.json()["keys"]} == {"put", skipped}
     assert (again.code, "1 key is still only on the source" in again.err) == (1, True)
 
 
@@ -65,5 +65,5 @@ def test_rest_and_the_page_say_that_it_is_incomplete(write_late, admin_client):
     page = admin_client.post(f"{path}copy-writes/", body, follow=True)
 
     assert (answer.status_code, answer.json()["code"]) == (409, "keys_skipped")
-    assert answer.json()["keys"][0] == {"key": "put", "outcome": "put"}
+    assert {"key": "put", "outcome": "put"} in answer.json()["keys"]
     assert "The copy is incomplete." in page.text

@@ -178,7 +178,7 @@ def test_nothing_is_suggested_for_a_disconnected_source(manage):
 def test_ending_keeps_both_clusters(manage):
     store_migration("external", "a")
 
-    assert manage("end_migration", "a").code == 0
+    assert manage("end_migration", "a", "--accept=late_writes_uncopied").code == 0
 
     assert (ClusterMigration.objects.count(), Cluster.objects.count()) == (0, 2)
 

@@ -14,6 +14,11 @@ from tests.up.panels import until
 pytestmark = pytest.mark.guarantee
 
 
+def create(driven, name, **more):
+    wanted = {"size": 1, "accept": ["size_one"], "tls": False, **ports(1), **more}
+    driven.succeeded(driven.create(name, "local", **wanted))
+
+
 def ask(driven, name, work):
     return call(Endpoint(endpoints(driven, name)[0]), work)
 
@@ -37,8 +42,7 @@ def new_cluster(driven, *command):
 @pytest.mark.parametrize("line", LINES)
 def test_a_resumed_watch_gets_an_error(discovery_panel, name, line):
     driven = discovery_panel.driven
-    wanted = {"size": 1, "accept": ["size_one"], "version": version(line), **ports(1)}
-    driven.succeeded(driven.create(name, "local", **wanted))
+    create(driven, name, version=version(line))
     put(driven, name, "k/stored")
     record(driven, name)
     snapshot = driven.get(f"/clusters/{name}/snapshots/")["results"][0]["id"]
@@ -62,9 +66,7 @@ def test_a_resumed_watch_gets_an_error(discovery_panel, name, line):
 
 def test_a_copy_of_a_revision_continues_above_a_later_restore(discovery_panel, name):
     driven, path = discovery_panel.driven, f"/clusters/{name}"
-    driven.succeeded(
-        driven.create(name, "local", size=1, accept=["size_one"], **ports(1))
-    )
+    create(driven, name)
     first = put(driven, name, "k/first")
     put(driven, name, "k/second")
     submit_and_wait(driven, "POST", f"{path}/snapshots/")
