@@ -26,7 +26,10 @@ from clusters.core.errors import (
     SpecError,
 )
 from clusters.core.names import is_dns_label
-from clusters.core.provisioning.dependents import CONTAINERS_ATTACHED
+from clusters.core.provisioning.dependents import (
+    CONTAINERS_ATTACHED,
+    DATA_USED_ELSEWHERE,
+)
 from clusters.core.provisioning.final_snapshot import (
     advise_declining,
     decode_choice,
@@ -88,8 +91,10 @@ def delete_cluster(
     snapshot_option = encode_choice(snapshot=snapshot)
     skip_option = {"skip_unreachable": True} if skip_unreachable else {}
     request: dict[str, Any] = {"name": name, **snapshot_option, **skip_option}
-    if CONTAINERS_ATTACHED in accept:
-        request["accept"] = [CONTAINERS_ATTACHED]
+    if accepted := [
+        c for c in (CONTAINERS_ATTACHED, DATA_USED_ELSEWHERE) if c in accept
+    ]:
+        request["accept"] = accepted
     return run_idempotent(
         actor,
         OperationKind.DELETE,
