@@ -18,7 +18,7 @@ from tests.scenarios.conftest import driven_panel
 from tests.scenarios.discovery_setup import version
 from tests.scenarios.panels import ports, unique
 from tests.support.etcd.etcd_auth import enable_auth
-from tests.support.tls.tls_clients import COMMAND_SECONDS, ClientFiles
+from tests.support.tls.tls_clients import COMMAND_SECONDS, ClientFiles, issue, revoke
 
 GRPC = [language for language in LANGUAGES if language != "curl"]
 
@@ -112,7 +112,11 @@ def test_the_examples_work_before_and_after_authentication_is_enabled(
     driven, tmp_path, line, tls, login, languages
 ):
     cluster, flag = create(driven, line, tls=tls), f"--login={login}"
-    early = add(driven, tmp_path, cluster, "early", flag)
+    if tls:  # a sign of other clients, which keeps authentication off
+        revoke(driven, cluster, issue(driven, cluster))
+    early = add(
+        driven, tmp_path, cluster, "early", flag, "--accept=prefix_not_enforced"
+    )
     assert [e for e in early.examples if e in LANGUAGES] == list(languages)
     assert not early.added["is_enforced"]
     early.assert_writes(languages)
@@ -126,7 +130,8 @@ def test_the_examples_work_before_and_after_authentication_is_enabled(
     late.assert_writes(languages)
     late.assert_denied_outside(languages[0])
 
-    again = add(driven, tmp_path, cluster, "early", flag, "--accept=application_exists")
+    accepted = ("--accept=application_exists", "--accept=earlier_certificates")
+    again = add(driven, tmp_path, cluster, "early", flag, *accepted)
     again.assert_writes(languages[:1])
     if login == "password":
         refused = early.run("curl")  # its password was replaced

@@ -110,14 +110,15 @@ def test_the_form_for_a_user_offers_the_roles_and_warns(cluster, operator):
     assert "has no role with permissions" in operator.get(page.redirect_url).text
 
 
-def test_the_form_issues_a_certificate_without_a_user(create, finish, operator):
+def test_the_form_for_a_certificate_warns(create, finish, operator):
     finish(create(tls=True))
     enable()
     path = f"{BASE}certificates/new/"
 
     operator.client.post(path, {"name": "job"})
 
-    assert ClientCertificate.objects.get().name == "job"
+    serial = ClientCertificate.objects.get(name="job").serial
+    assert "permission denied" in operator.get(path, part="live", issued=serial).text
 
 
 def test_rest_returns_the_secrets_and_examples(create, finish, api):  # noqa: F811
