@@ -62,7 +62,9 @@ class ClusterRequest:
     `preferred_ports` has a client and a peer port for each member, used if they are
     free and no ports are given. `server_names` are extra names for the server
     certificates of a cluster with `tls`. `ca_certificate` and `ca_key` are a CA that
-    the user supplies, as entered; the key is never serialized.
+    the user supplies, as entered; the key is never serialized. `wants_auth` means that
+    an imported file enables authentication. `root_password` is its password if that is
+    known, and is never serialized either.
     """
 
     name: str
@@ -106,6 +108,8 @@ class ClusterRequest:
     server_names: tuple[str, ...] = ()
     ca_certificate: str = field(default="", repr=False)
     ca_key: str = field(default="", repr=False)
+    wants_auth: bool = False
+    root_password: str = field(default="", repr=False)
 
     @property
     def store_protocol(self) -> str:
@@ -120,6 +124,7 @@ class ClusterRequest:
         """Serialize, omitting newer fields if empty so that old hashes stay valid."""
         values = asdict(self)
         del values["ca_key"]
+        values["has_root_password"] = bool(values.pop("root_password"))
         values["ca_certificate"] = extract_certificates(self.ca_certificate)
         if not self.preferred_ports:
             del values["preferred_ports"]
@@ -138,6 +143,8 @@ class ClusterRequest:
             "tls",
             "server_names",
             "ca_certificate",
+            "wants_auth",
+            "has_root_password",
         )
         return {k: value for k, value in values.items() if value or k not in optional}
 
@@ -149,6 +156,7 @@ class ClusterRequest:
         aliases = {member: tuple(names) for member, names in named.items()}
         discovery = DiscoveryRequest.from_json(stored.get("discovery") or {})
         given = {**stored, **read, "member_aliases": aliases, "discovery": discovery}
+        given.pop("has_root_password", None)
         return cls(**given)
 
 

@@ -205,6 +205,7 @@ class ClusterSpec:
     - `saves_raft_snapshot`: the members that an upgrade first restarts on that release
     - `checks_member_lists`: an upgrade first reads each member's stored member list
     - `raises_revision`: a restore bumps the revision far above the old one
+    - `enables_auth`: a create ends by enabling authentication
     - `copies_first`: a SafetySnapshot value
     - `moves`: each member that moves, with the new member that succeeds it
     - `publishes`: each member that changes its `published_address`, with the new one
@@ -243,6 +244,7 @@ class ClusterSpec:
     saves_raft_snapshot: tuple[str, ...] = ()
     checks_member_lists: bool = False
     raises_revision: bool = False
+    enables_auth: bool = False
     # A restore first takes a snapshot of the volumes retained by the previous one.
     saves_earlier: bool = False
     # A recovery compares the survivors' data with the change log.
@@ -503,7 +505,8 @@ class ClusterSpec:
         newer = ("moves", "publishes", "waits_for_clients", "server_names")
         rolling = ("tls_rounds", "next_bind_address", "rebinds")
         upgrade = ("former_image", "saves_raft_snapshot", "checks_member_lists")
-        for name in (*newer, *rolling, *upgrade, "absent", "compares_log"):
+        others = ("absent", "compares_log", "enables_auth")
+        for name in (*newer, *rolling, *upgrade, *others):
             if not values[name]:
                 del values[name]
         if self.tls == NO_TLS:

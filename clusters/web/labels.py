@@ -323,6 +323,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "application_exists": _("the existing user gets new credentials"),
     "earlier_certificates": _("the earlier certificates have this access too"),
     "prefix_not_enforced": _("the prefix is not enforced yet"),
+    "authentication_not_imported": _("the cluster has no authentication"),
     "prefix_wide": _("the application has access to these keys too"),
     "prefix_shared": _("the application shares keys with these roles"),
     "replaces_panel_password": _("the panel's own password is discarded"),

@@ -125,6 +125,8 @@ def test_create_body_has_every_cluster_request_field():
         "clone",
         "point",
         "preferred_ports",
+        "wants_auth",
+        "root_password",
         "raise_revision",
         "keeps_cas",
     }

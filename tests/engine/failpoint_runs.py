@@ -217,7 +217,7 @@ def get_scenario_key(kind):
     return own, CHANGE_BY_STEP.get(kind), *(kind in group for group in groups)
 
 
-def get_exclusion_reason(kind, border, mode):
+def get_exclusion_reason(kind, border, mode):  # noqa: PLR0911 (one for each reason)
     """Return why a combination is impossible, or "" if it is possible."""
     rewinding = {StepKind.SAVE_HISTORY, StepKind.WRITE_POINT_IN_TIME}
     rewinding |= {
@@ -235,6 +235,8 @@ def get_exclusion_reason(kind, border, mode):
     }
     if kind in {StepKind.EXAMINE_CLUSTER, *writing, *rewinding, *migrating}:
         return "it needs real etcd: a scenario or a sequence kills its worker"
+    if kind == StepKind.ENABLE_AUTH:
+        return "it makes several calls: its own test interrupts it after each"
     if border in CALL_BORDERS and kind in READ_ONLY_STEPS:
         return "the step only looks: there is no call"
     if mode == "drop" and border not in CALL_BORDERS:

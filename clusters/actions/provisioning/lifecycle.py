@@ -16,12 +16,14 @@ from clusters.actions.submission import (
     run_idempotent,
     start_operation,
 )
+from clusters.core.auth.state import ROOT
 from clusters.core.discovery_config import NO_DISCOVERY_CONFIG
 from clusters.core.errors import (
     ConflictError,
     Problem,
     SpecError,
 )
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.provisioning.builder import build_spec
 from clusters.core.request import ClusterRequest
@@ -37,6 +39,7 @@ from clusters.models import (
     Store,
 )
 from clusters.models.operation import OperationKind
+from clusters.models.secrets.credentials import encrypt_login
 from clusters.models.tls.authorities import create_authority
 from clusters.models.tls.unused_authorities import restore_revocations
 from clusters.queries.discovery.resources import discovery_resources
@@ -140,6 +143,13 @@ def _describe_members(spec: ClusterSpec) -> list[dict[str, Any]]:
     ]
 
 
+def _seal_root_password(request: ClusterRequest) -> str:
+    """Return the credentials from which the create's last step adds root, or ""."""
+    if not request.root_password:
+        return ""
+    return encrypt_login(EtcdLogin(user=ROOT, password=request.root_password))
+
+
 def _save_cluster(actor: Actor, spec: ClusterSpec, request: ClusterRequest) -> Cluster:
     cluster = Cluster.objects.create(
         name=spec.name,
@@ -163,6 +173,7 @@ def _save_cluster(actor: Actor, spec: ClusterSpec, request: ClusterRequest) -> C
         snapshot=spec.snapshot,
         tls=spec.tls.as_json() if spec.has_certificates else {},
         server_names=list(spec.server_names),
+        sealed_login=_seal_root_password(request),
         accepted=list(request.accept),
         created_by=actor.user,
     )

@@ -9,7 +9,7 @@ from clusters.core.compose.dotenv import FIELD as ENV_FILE
 from clusters.core.compose.keys import ENV_FILE_PATHS
 from clusters.core.compose.notes import ImportNotes
 from clusters.core.compose.services import ServiceKind, classify_service
-from clusters.core.compose.settings import HIDDEN, PREFIX, SECRET
+from clusters.core.compose.settings import HIDDEN, PREFIX, ROOT_PASSWORD, SECRET
 from clusters.core.compose.structure import MAX_TOTAL_LENGTH, read_services
 from clusters.core.compose.variables import BoundedLookup, substitute_known
 from clusters.core.errors import Problem, SpecError
@@ -192,6 +192,8 @@ class _Interpolator:
             for name in self._all.values
             if name.startswith(PREFIX)
         }
+        if ROOT_PASSWORD in given:  # the importer looks it up, outside the document
+            given[ROOT_PASSWORD] = f"${{{ROOT_PASSWORD}}}"
         if isinstance(environment, list):
             return [*(f"{name}={value}" for name, value in given.items()), *environment]
         if environment and not isinstance(environment, Mapping):

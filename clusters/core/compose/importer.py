@@ -45,6 +45,7 @@ from clusters.core.compose.options import (
     uses_tls,
 )
 from clusters.core.compose.peers import Peer
+from clusters.core.compose.root_password import read_root_password
 from clusters.core.compose.services import (
     Service,
     ServiceKind,
@@ -102,12 +103,14 @@ def read_compose(  # noqa: PLR0913 (the answers of a form)
     service: str = "",
     keeps_other_flags: bool = False,
     bind_address: str = "",
+    variables: Mapping[str, str] | None = None,
 ) -> ComposeImportResult:
     """Read a file; `version` wins over its tags, `repository` is the panel's image.
 
     `capabilities` are those of the hosts on which the members will run.
     Of several clusters in the file, the one that `service` belongs to is read.
-    A `bind_address` wins over the addresses of the file's ports.
+    A `bind_address` wins over the addresses of the file's ports. `variables` are
+    those of its `.env`, which root's password may use.
     """
     notes = ImportNotes(capabilities=capabilities)
     notes.keeps_other_flags = keeps_other_flags
@@ -130,7 +133,7 @@ def read_compose(  # noqa: PLR0913 (the answers of a form)
         return _build_result(notes, None)  # further problems would be spurious
     note_top_keys(document, notes)
     importer = _Importer(document, others, notes, name=name, version=version)
-    return importer.read(services, bodies)
+    return importer.read(services, bodies, variables or {})
 
 
 def _etcd_services(
@@ -241,7 +244,9 @@ class _Importer:
         self.version = version.removeprefix("v")
         self.metadata = read_export_metadata(document, notes)
 
-    def read(self, services: Sequence[Service], bodies: Bodies) -> ComposeImportResult:
+    def read(
+        self, services: Sequence[Service], bodies: Bodies, variables: Mapping[str, str]
+    ) -> ComposeImportResult:
         members = self._members(exclude_stores(services, self.notes))
         if not 1 <= len(members) <= MAX_MEMBERS:
             text = say(
@@ -265,7 +270,18 @@ class _Importer:
         for peer in members:
             check_settings(peer.service, self.notes, unusable)
             note_ignored_variables(peer.service, self.notes)
-        return self._build_request(members, release, bootstrap, bodies, unusable)
+        root = read_root_password(
+            [peer.service for peer in members],
+            bodies,
+            variables,
+            self.notes,
+            is_store=self.metadata is not None and bool(self.metadata.serves),
+        )
+        result = self._build_request(members, release, bootstrap, bodies, unusable)
+        request = result.request and replace(
+            result.request, wants_auth=root.is_set, root_password=root.value
+        )
+        return replace(result, request=request)
 
     def _members(self, services: Sequence[Service]) -> list[Peer]:
         """Return the voters, then the proxies, each in file order."""

@@ -6,7 +6,6 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
 from clusters.core.compose.images import (
-    ImageVendor,
     ServiceImage,
     looks_like_etcd,
     parse_service_image,
@@ -17,7 +16,6 @@ from clusters.core.compose.networks import Networks, read_networks
 from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.ports import PublishedPort, read_port
 from clusters.core.compose.settings import (
-    PREFIX,
     EtcdSettings,
     SettingsReader,
     note_variables,
@@ -231,16 +229,3 @@ def note_ignored_variables(service: Service, notes: ImportNotes) -> None:
             notes.note_changed(service.name, key, text)
         else:
             notes.ignore(service.name, key)
-    if service.image.vendor == ImageVendor.BITNAMI:
-        _warn_auth_not_imported(service, notes)
-
-
-def _warn_auth_not_imported(service: Service, notes: ImportNotes) -> None:
-    for name in ("root_password", "root_password_file"):
-        if service.settings.get(name):
-            text = say(
-                "Authentication is not imported: everyone who can reach the cluster "
-                "can read and write every key. Enable authentication after the import."
-            )
-            key = f"environment: {PREFIX}{name.upper()}"
-            notes.warn(service.name, key, text)

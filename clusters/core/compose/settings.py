@@ -17,6 +17,8 @@ PREFIX = "ETCD_"
 # Secret values are masked: they are not needed, and parsed values are displayed.
 SECRET = re.compile(r"pass|pwd|secret|credential|private|api_?key", re.IGNORECASE)
 HIDDEN = "…"
+# The one secret that is imported. It is kept apart from the displayed values.
+ROOT_PASSWORD = "ETCD_ROOT_PASSWORD"  # noqa: S105 (the name of a variable)
 
 # Boolean flags, which take no argument: `--pre-vote` alone means true.
 _SWITCHES = frozenset(
@@ -53,12 +55,14 @@ class EtcdSettings:
 
     `by_environment` names those set as `ETCD_*` variables, and `other_variables` belong
     to other programs. `program` is the executable, or "" for the image's default.
+    `root_password` is as written, with any variables.
     """
 
     values: Mapping[str, str] = field(default_factory=dict)
     by_environment: frozenset[str] = frozenset()
     other_variables: Mapping[str, str] = field(default_factory=dict)
     program: str = ""
+    root_password: str = field(default="", repr=False)
 
     def get(self, name: str, default: str = "") -> str:
         return self.values.get(name) or default
@@ -74,6 +78,7 @@ class SettingsReader:
         self._unset: dict[str, str] = {}
         # Variables that a shell script sets for etcd.
         self._exported: dict[str, str] = {}
+        self._root_password = ""
 
     def read(self, body: Mapping[str, object]) -> EtcdSettings:
         environment: dict[str, str] = {}
@@ -104,10 +109,13 @@ class SettingsReader:
                 if not name.startswith(PREFIX)
             },
             program=program,
+            root_password=self._root_password,
         )
 
     def _environment(self, written: object) -> Iterator[tuple[str, str]]:
         for name, value in self._variables(written):
+            if name == ROOT_PASSWORD:  # without a value, it comes from the .env
+                self._root_password = f"${{{name}}}" if value is None else value
             if SECRET.search(name):
                 yield name, HIDDEN if value != "" else ""
                 continue
@@ -183,6 +191,8 @@ class SettingsReader:
             self.notes.note_changed(self.service, "command", text)
         for name, value in script.environment.items():
             self._require_variables(name.removeprefix(PREFIX).lower(), value)
+            if name == ROOT_PASSWORD:
+                self._root_password = value
             self._exported[name] = HIDDEN if SECRET.search(name) else value
         return "etcd", self._flags(script.arguments)
 

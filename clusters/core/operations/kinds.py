@@ -14,6 +14,7 @@ from clusters.core.backups.drill import DRILL
 from clusters.core.health.status import ClusterState
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan
+from clusters.core.plan.authentication import with_authentication
 from clusters.core.plan.bind_address import (
     bind_rollback_target,
     plan_bind_address,
@@ -259,7 +260,9 @@ def _tls_stage(title: Callable[[str], Text], success: Text) -> OperationRules:
 OPERATIONS: dict[str, OperationRules] = {
     "create": OperationRules(
         planner=plan_create,
-        target=with_revision_choice,
+        target=lambda spec, request: with_authentication(
+            with_revision_choice(spec, request), request
+        ),
         deadline_minutes=120,  # for a slow image pull, and restoring a snapshot
         permission=ClusterPermission.ADD,
         title=lambda name: say("Create {name}", name=name),

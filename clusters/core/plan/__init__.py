@@ -46,6 +46,7 @@ class StepKind(StrEnum):
     DEFRAGMENT = "defragment"
     CLEAR_ALARMS = "clear_alarms"
     VERIFY_WRITES = "verify_writes"
+    ENABLE_AUTH = "enable_auth"
     COMMIT_OPTIONS = "keep_options"
     PREPARE_DOWNGRADE = "prepare_downgrade"
     COMMIT_VERSION = "keep_version"

@@ -9,6 +9,7 @@ from clusters.core.health.drift import find_members_without_restart
 from clusters.core.health.lost_data import find_data_volume
 from clusters.core.observed import ObservedCluster, ObservedHost, RunState
 from clusters.core.plan import Plan, Step, StepKind, member_step
+from clusters.core.plan.authentication import authentication_steps
 from clusters.core.plan.discovery import (
     detach_store_steps,
     discovery_check_steps,
@@ -56,6 +57,7 @@ def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         plan = _with_source_snapshot(plan, spec)
     if spec.snapshot:  # it may carry alarms, or exceed the quota
         plan += in_sequence([verify_writes(spec)], after=plan)
+    plan += authentication_steps(spec, after=plan)
     # Members that use a registry do not ask each other whether the cluster exists.
     return (
         plan

@@ -424,6 +424,7 @@ STEPS: dict[str, StepRules] = {
         say("Save the last writes to {name}"), FINAL, timeout_seconds=_COPY
     ),
     StepKind.VERIFY_WRITES: StepRules(say("Check that {name} accepts writes"), FINAL),
+    StepKind.ENABLE_AUTH: StepRules(say("Enable authentication on {name}"), FINAL),
     StepKind.PROVE_COPY: StepRules(
         say("Compare {name} with its source"), FINAL, timeout_seconds=_COPY
     ),

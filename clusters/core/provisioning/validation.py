@@ -51,6 +51,7 @@ def request_problems(
     yield from image_problems(request.image, request.version)
     yield from placement_problems(request, candidates)
     yield from _tls_problems(request)
+    yield from _authentication_warnings(request)
     yield from request_setting_problems(request, candidates)
     options = without_fixed(request.options, has_tls=request.tls)
     yield from option_problems(options, Version.parse(request.version))
@@ -74,6 +75,18 @@ def _name_problems(request: ClusterRequest) -> Iterator[Problem]:
             "name_reserved",
             say("“{name}” is reserved; choose another name.", name=request.name),
         )
+
+
+def _authentication_warnings(request: ClusterRequest) -> Iterator[Problem]:
+    if request.wants_auth and not request.root_password:
+        text = say(
+            "The Compose file asks for authentication, but the panel has no root "
+            "password that it can use, so every client could read and write every key. "
+            "Import the file with the password in ETCD_ROOT_PASSWORD, or accept this "
+            "and enable authentication afterwards."
+        )
+        code = "authentication_not_imported"
+        yield Problem(field="compose", code=code, text=text, can_accept=True)
 
 
 def dns_label_message() -> Text:

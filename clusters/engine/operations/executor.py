@@ -16,6 +16,7 @@ from clusters.engine.external.advice import external_advice
 from clusters.engine.job import Job
 from clusters.engine.operations.rollback_skips import execute_unless_skipped
 from clusters.engine.steps import (
+    authentication,
     change_checks,
     clone_source,
     connect,
@@ -93,6 +94,7 @@ HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.DEFRAGMENT: space.Defragment(),
     StepKind.CLEAR_ALARMS: writes.ClearAlarms(),
     StepKind.VERIFY_WRITES: writes.VerifyWrites(),
+    StepKind.ENABLE_AUTH: authentication.EnableAuth(),
     StepKind.TAKE_SNAPSHOT: snapshots.TakeSnapshot(),
     StepKind.COPY_FIRST: final_snapshot.TakeSafetySnapshot(),
     StepKind.SAVE_BEFORE_STOP: stop_snapshots.SaveBeforeStop(),

@@ -134,7 +134,7 @@ class Command(ProvisioningCommand):
             )
             understood = asdict(replace(view, request=request))
             del understood["problems"], understood["needed"]
-            del understood["offers_other_flags"]
+            del understood["offers_other_flags"], understood["request"]["root_password"]
             self.print_json({**understood, "plan": plan_json(preview)})
             return ExitCode.DONE
         return self.show_plan(args, preview)

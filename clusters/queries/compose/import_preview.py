@@ -108,6 +108,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
             bind_address=bind_address.strip(),
             keeps_other_flags=OTHER_FLAG in accept,
             capabilities=capabilities_of(chosen),
+            variables=read_env_file(env_file),
         )
     used_tokens = _used_tokens(reading)
     reading = resolve_subnet(reading, environment.discovery)

@@ -181,7 +181,8 @@ def evaluate_cluster(
 def _build_preview(
     request: ClusterRequest, spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
 ) -> PlanPreview:
-    steps = plan_create(spec, _assumed_state(spec, candidates))
+    planned = replace(spec, enables_auth=bool(request.root_password))
+    steps = plan_create(planned, _assumed_state(spec, candidates))
     return PlanPreview(
         spec=spec,
         name=spec.name,

@@ -48,16 +48,23 @@ class ImportProposal(BaseProposal):
     @property
     def env_file(self) -> str:
         """Return the `.env` to show again, with only the variables that etcd needs."""
-        return self.view.needed if self.view else ""
+        return self.view.needed if self.view and not self._has_root_password else ""
+
+    @property
+    def _has_root_password(self) -> bool:
+        request = self.view.request if self.view else None
+        return bool(request and request.root_password)
 
     @property
     def clears_env_file(self) -> bool:
         """Return whether the `.env` is cleared because the Compose file is unreadable.
 
-        Without that file, no variable is known to be safe to show.
+        Without that file, no variable is known to be safe to show. It is also cleared
+        if it may hold root's password, which a default must not replace unnoticed.
         """
         is_read = self.view is not None and self.view.request is not None
-        return bool(self.form.data.get("env_file")) and not (is_read or self.env_file)
+        is_kept = (is_read and not self._has_root_password) or self.env_file
+        return bool(self.form.data.get("env_file")) and not is_kept
 
     @property
     def lost_env_file(self) -> bool:
@@ -103,7 +110,7 @@ class ImportProposal(BaseProposal):
         )
 
 
-@sensitive_post_parameters("env_file")
+@sensitive_post_parameters("compose", "env_file")
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def create(request: HttpRequest) -> HttpResponse:
@@ -116,7 +123,7 @@ def create(request: HttpRequest) -> HttpResponse:
     return _handle_create(request, data)
 
 
-@sensitive_post_parameters("env_file")
+@sensitive_post_parameters("compose", "env_file")
 @require_POST
 @handle_panel_errors
 def preview(request: HttpRequest) -> HttpResponse:

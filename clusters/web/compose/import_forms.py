@@ -35,7 +35,7 @@ class ImportForm(forms.Form):
         required=False,
         help_text=_(
             "Needed if the file uses variables such as ${PORT}. Only values that "
-            "etcd's services use are kept; the rest, such as passwords, is discarded."
+            "etcd's services use are read, and a password is never shown again."
         ),
     )
     name = forms.CharField(label=_("Name"), max_length=100, required=False)

@@ -226,6 +226,9 @@ def _edit_links(operation: OperationProgress) -> Iterator[Link]:
     if request.get("clone") or request.get("snapshot"):  # the create form has no data
         yield from _copy_links(request)
         return
+    if request.get("wants_auth"):  # the create form would drop the password
+        yield Link(words=_("Import the file again"), address=reverse("cluster_import"))
+        return
     address = f"{reverse('cluster_create')}?{urlencode({'from': operation.id})}"
     if request.get("serves"):
         address = f"{reverse('store_new')}?{urlencode(_store_form_values(request))}"

@@ -74,7 +74,7 @@ def test_env_file_supplies_all_etcd_settings(file):
     assert service["environment"] == {
         "ETCD_NAME": "own",
         "ETCD_HEARTBEAT_INTERVAL": "250",
-        "ETCD_ROOT_PASSWORD": "…",
+        "ETCD_ROOT_PASSWORD": "${ETCD_ROOT_PASSWORD}",
     }
 
 

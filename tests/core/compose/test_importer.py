@@ -169,7 +169,7 @@ def test_bitnami_cluster_uses_the_official_image():
     ) in changed
 
 
-def test_root_password_is_dropped_with_a_warning():
+def test_root_password_is_imported_but_not_shown():
     reading = read("bitnami-password")
     assert reading.request.member_names == ("etcd-00",)
     assert reading.request.bind_address == "127.0.0.1"
@@ -181,12 +181,8 @@ def test_root_password_is_dropped_with_a_warning():
         ),
         "etcd-00: environment: ETCD_ON_K8S | Ignored: “ETCD_ON_K8S” is not recognized.",
         "etcd-00: environment: TZ | Ignored: “TZ” is not recognized.",
-        (
-            "etcd-00: environment: ETCD_ROOT_PASSWORD | Authentication is not "
-            "imported: everyone who can reach the cluster can read and write every "
-            "key. Enable authentication after the import."
-        ),
     ]
+    assert reading.request.root_password == "s3cret"
     assert "s3cret" not in str(reading)
 
 

@@ -8,7 +8,7 @@ PASSWORD = "hunter2"
 ENV_FILE = f"""
 POSTGRES_PASSWORD={PASSWORD}
 ETCD_TAG=v3.5.36
-ETCD_ROOT_PASSWORD={PASSWORD}
+ETCD_BACKUP_PASSWORD={PASSWORD}
 URL="postgres://app:{PASSWORD}@db/app"
 """
 # The first service is an etcd that also receives passwords.
@@ -19,7 +19,7 @@ services:
     labels: {backup: "${URL}"}
     environment:
       - ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
-      - ETCD_ROOT_PASSWORD
+      - ETCD_BACKUP_PASSWORD
       - BACKUP=${URL}
       - PGPASSWORD=${POSTGRES_PASSWORD}
   app:
