@@ -10,6 +10,7 @@ from clusters.core.backups.change_log import (
     DEFAULT_WINDOW_HOURS,
 )
 from clusters.core.backups.retention import RetentionRule
+from clusters.core.etcd.flag_releases import format_value
 from clusters.core.etcd.releases import Version
 from clusters.core.hosts.container_settings import SETTINGS, with_settings
 from clusters.core.maintenance import DEFAULT_MIN_BYTES, DEFAULT_PERCENT
@@ -181,7 +182,10 @@ def _pair_nested(
 ) -> Iterator[tuple[str, Any, Any]]:
     options = apply_option_changes(spec.options, wanted.get("options", {}))
     for name in wanted.get("options", ()):
-        yield f"options.{name}", spec.options.get(name), options.get(name)
+        old, new = spec.options.get(name), options.get(name)
+        # REST stores a retention of 0 as a number, and a file gives it as text.
+        is_same = None not in (old, new) and format_value(old) == format_value(new)
+        yield f"options.{name}", old, old if is_same else new
     for name, value in wanted.get("discovery", {}).items():
         if name != "addresses" and value:
             old = getattr(spec.discovery, name)

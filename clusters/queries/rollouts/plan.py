@@ -12,8 +12,8 @@ from clusters.core.errors import (
     PanelError,
     Problem,
     SpecError,
-    advisory_problem,
     field_problem,
+    warning_problem,
 )
 from clusters.core.etcd.fixed_flags import without_fixed
 from clusters.core.etcd.options import option_problems
@@ -163,7 +163,7 @@ def _plan_new_settings(plan: ClusterPlan, wanted: Definition) -> None:
         plan.problems += schedule_problems(schedule)
         if schedule.get("hours", 1) is None:
             text = say("The new cluster has no scheduled snapshots.")
-            plan.problems.append(advisory_problem("hours", LESS_PROTECTION, text))
+            plan.problems.append(warning_problem("hours", LESS_PROTECTION, text))
     if wanted.get(THRESHOLDS) and wanted.get("auto_defragment"):
         plan.changes.append(AutoDefragment(enabled=True, **wanted[THRESHOLDS]))
     if wanted.get(WINDOW):

@@ -34,12 +34,14 @@ CHOICES = {
         {"start": "1:00", "end": "24:00", "time_zone": "UTC-3:30"},
     ],
 }
-ACCEPT = ["disk_space_unknown", "member_not_lost"]
+ACCEPT = ["disk_space_unknown", "member_not_lost", "less_protection"]
 
 
 def restore(finish):
     finish(actions.take_snapshot(ACTOR, "a"))
-    return actions.restore_in_place(ACTOR, Snapshot.objects.first().pk, confirm="a")
+    return actions.restore_in_place(
+        ACTOR, Snapshot.objects.first().pk, confirm="a", accept=["empties_cluster"]
+    )
 
 
 def change(kind, **fields):

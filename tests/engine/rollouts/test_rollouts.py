@@ -20,12 +20,12 @@ from clusters.actions.automatic_maintenance import (
 )
 from clusters.actions.rollouts import requests, runner
 from clusters.core.errors import ConflictError, NotFoundError, PanelError, SpecError
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.core.rollouts.fields import build_schema
 from clusters.core.rollouts.file import read_definitions
 from clusters.engine.health import full_check
 from clusters.models import Cluster, Host, Operation, Rollout, RolloutTurn
 from clusters.queries import ChangeRequest
-from clusters.queries.advisory import collect_advisory
 from clusters.queries.exports import export_cluster
 from clusters.queries.rollouts.views import rollout_view
 from tests.engine.conftest import ACTOR
@@ -67,6 +67,7 @@ def versions():
 
 def test_a_file_creates_and_changes_clusters_and_then_finds_no_difference(run):
     first = {"name": "a", "version": "3.5", "snapshots": {"hours": "2h"}, "size": 1}
+    first["tls"] = False
     second = {"name": "b", "size": 1, "auto_defragment": True}
     assert run(requests.apply_file(ACTOR, file_of(first, second))).state == "succeeded"
     edit = first | {
@@ -87,7 +88,7 @@ def test_a_file_creates_and_changes_clusters_and_then_finds_no_difference(run):
     cluster = Cluster.objects.get(name="a")
     assert (cluster.size, cluster.options, cluster.snapshot_schedule.hours) == (
         3,
-        {"log_level": "warn"},
+        COMPACTION | NARROW_CORS | {"log_level": "warn"},
         2,
     )
     count = Operation.objects.count()
@@ -138,7 +139,10 @@ def test_a_schedule_that_is_off_converges_and_a_failed_create_does_not(fleet, ru
     fleet("a")
     content = file_of({"name": "a", "snapshots": {"hours": None, "daily": 3}})
     actions.change_schedule(ACTOR, "a", {"hours": 5})
-    assert run(requests.apply_file(ACTOR, content)).state == "succeeded"
+    assert (
+        run(requests.apply_file(ACTOR, content, ["less_protection"])).state
+        == "succeeded"
+    )
     assert requests.preview_apply(ACTOR, content).unchanged == 1
     Cluster.objects.update(etcd_id="")
     Operation.objects.update(state="failed")
@@ -440,22 +444,19 @@ def test_a_rollout_does_not_continue_after_a_later_one(fleet, run):
     assert rollout_view(plan.rollout).state == "failed"
 
 
-def test_a_plan_lists_each_effect_and_warns_once_without_refusing(fleet, run):
+def test_a_plan_lists_each_effect_and_refuses_weaker_backups(fleet, run):
     fleet("ab")
     for name in "ab":
         actions.change_schedule(ACTOR, name, {"continuous": True})
     off = {"snapshots": {"hours": None, "daily": 14}}
     content = file_of({"name": "a"} | off, {"name": "b"} | off, {"name": "c"})
-    with collect_advisory() as warnings:
-        plan = requests.apply_file(ACTOR, content)
+    with pytest.raises(SpecError) as refused:
+        requests.apply_file(ACTOR, content)
+    assert {each.code for each in refused.value.problems} == {"less_protection"}
+    plan = requests.apply_file(ACTOR, content, ["less_protection"])
     first, _, new = (set(c.lines) for c in plan.clusters)
     assert {"snapshots.continuous: true → false", "snapshots.daily: 7 → null"} <= first
-    assert {"size: 3", "snapshots.hours: 1"} <= new
-    assert [str(each.text).split(".")[0][:31] for each in warnings] == [
-        "a, b: Continuous backup ends",
-        "a, b: Scheduled snapshots end",
-        "c: Auto-compaction is off: old ",
-    ]
+    assert {"size: 3", "snapshots.hours: 1", "tls: true"} <= new
     assert run(plan).state == "succeeded"
 
 
