@@ -5,6 +5,7 @@ from threading import Barrier, Thread
 import pytest
 from django.db import connection
 
+from clusters.core.etcd.default_options import NARROW_CORS
 from clusters.models import Cluster, Member, Operation
 from tests.admin.conftest import ADD, AdminClient
 
@@ -49,7 +50,7 @@ def test_every_advanced_field_reaches_the_definition(send):
     cluster = Cluster.objects.get()
     assert (cluster.version, cluster.token) == ("3.6.17", "etcd-cluster")
     assert (cluster.image, cluster.network) == ("mirror.example/etcd:v3.6.17", "office")
-    assert cluster.options == {
+    assert cluster.options == NARROW_CORS | {
         "heartbeat_interval": 50,
         "pre_vote": False,
         "auto_compaction_mode": "periodic",
@@ -202,7 +203,7 @@ def test_the_preview_lists_the_members_that_are_then_created(send):
 
 
 def test_the_preview_and_the_cluster_say_who_can_connect(send, root):
-    assert "Only programs on the panel" in send(_preview="1").text
+    assert "Any program or web page on the panel" in send(_preview="1").text
     opened = {"bind_address": "10.0.0.9", "_preview": "1"}
     assert "Anyone who can reach 10.0.0.9" in send(**opened).text
     assert "machine that reaches 10.0.0.9" in send(**opened, tls="on").text

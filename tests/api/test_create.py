@@ -5,7 +5,7 @@ import threading
 import pytest
 from django.db import connection
 
-from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.core.observed import HostFacts
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Observation, Operation, PortLease
@@ -29,16 +29,25 @@ def test_create_returns_202_with_the_operation_location(api, host):
     assert (operation.via, operation.actor_name) == ("rest", "ann")
 
 
-@pytest.mark.parametrize("options", [{}, {"auto-compaction-retention": "0"}])
-def test_a_create_without_auto_compaction_says_so_and_keeps_it_off(api, host, options):
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ({}, (True, True, COMPACTION)),
+        ({"tls": False}, (False, True, COMPACTION | NARROW_CORS)),
+        (
+            {"auto_defragment": False, "options": {"auto-compaction-retention": 0}},
+            (True, False, {"auto_compaction_retention": 0}),
+        ),
+    ],
+)
+def test_a_create_has_the_defaults_that_it_does_not_decline(api, host, given, expected):
     for _ in range(2):
-        response = api.post(
-            "/clusters/", BODY | {"options": options}, Idempotency_Key="once"
-        )
-
+        response = api.post("/clusters/", BODY | given, Idempotency_Key="once")
         assert response.status_code == 202
-        assert response.json()["warnings"][0]["code"] == "no_auto_compaction"
-    assert not auto_compacts(Cluster.objects.get().options)
+
+    cluster = Cluster.objects.get()
+    defragments = hasattr(cluster, "auto_defragmentation")
+    assert (bool(cluster.tls), defragments, cluster.options) == expected
 
 
 def test_every_field_of_the_body_reaches_the_definition(api, host):
@@ -59,7 +68,7 @@ def test_every_field_of_the_body_reaches_the_definition(api, host):
     members = cluster.members.order_by("ordinal")
     assert cluster.token == "secret-handshake"
     assert cluster.bind_address == "127.0.0.2"
-    assert cluster.options == body["options"]
+    assert cluster.options == COMPACTION | body["options"]
     assert cluster.accepted == ["size_even"]
     assert [m.name for m in members] == ["x", "y", "z"]
     assert [m.client_port for m in members] == [21001, 21002, 21003]
@@ -344,7 +353,7 @@ def test_dry_run_returns_the_plan_and_creates_nothing(api, host):
     assert all(len(m["id"]) >= 15 for m in plan["members"])
     assert {step["kind"] for step in plan["steps"]} >= {"start_member", "await_health"}
     assert len(plan["text"].splitlines()) == len(plan["steps"])
-    assert [warning["code"] for warning in plan["warnings"]] == ["no_auto_compaction"]
+    assert plan["warnings"] == []
     assert plan["fingerprint"]
     assert "spec" not in plan
 

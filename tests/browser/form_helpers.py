@@ -9,6 +9,11 @@ def open_settings(page):
         settings.locator("> summary").click()
 
 
+def decline_tls(page):
+    """Clear the TLS switch, for a test that talks plain HTTP to the members."""
+    page.get_by_label("Mutual TLS").uncheck()
+
+
 def create(page, name):
     """Click the "Create NAME" button."""
     page.get_by_role("button", name=f"Create {name}", exact=True).click()

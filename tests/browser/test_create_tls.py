@@ -6,15 +6,14 @@ from clusters.models import CertificateAuthority
 from tests.pki.authorities import intermediate
 
 
-def test_the_switch_follows_the_address_until_the_user_sets_it(tab, docker):
+def test_tls_is_on_until_the_user_declines_it(tab, docker):
     page, ca = tab.open("/clusters/new/"), intermediate()
     switch, note = page.get_by_label("Mutual TLS"), page.locator("#plan-tls")
-    for answer, shown in (("remote", "Mutual TLS"), ("machine", "No TLS")) * 2:
-        page.check(f"[name=who_connects][value={answer}]")
-        if answer == "remote":
-            page.get_by_label("Bind address").fill("0.0.0.0")
-        expect(note).to_contain_text(shown)
-        expect(switch).to_be_checked(checked=shown != "No TLS")
+    expect(switch).to_be_checked()
+    expect(note).to_contain_text("Mutual TLS")
+    switch.uncheck()
+    expect(note).to_contain_text("No TLS")
+    expect(page.locator("#plan-reachability")).to_contain_text("or web page")
 
     switch.check()
     page.get_by_text("Extra server names, or your own CA").click()

@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.conftest import ETCD_MINOR_VERSION, Tab
-from tests.browser.form_helpers import create, open_settings, open_tab
+from tests.browser.form_helpers import create, decline_tls, open_settings, open_tab
 from tests.browser.test_end_to_end import (
     LONG_TIMEOUT_MS,
     PanelAddress,
@@ -99,6 +99,7 @@ def open_docker_form(tab, name):
     page.get_by_role("checkbox", name="local").uncheck()
     page.get_by_role("checkbox", name="docker").check()
     page.get_by_label("Name", exact=True).fill(name)
+    decline_tls(page)
     return page
 
 
@@ -189,6 +190,7 @@ def test_cluster_bootstraps_through_a_store_from_its_form(tab, names, is_named):
     page.get_by_role("checkbox", name="docker").uncheck()
     page.get_by_role("checkbox", name="local").check()
     page.get_by_label("Name", exact=True).fill(cluster)
+    decline_tls(page)
     fill_ports(page, ports())
     choose(page, "Own discovery store, v3")
     if is_named:

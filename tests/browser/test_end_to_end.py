@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.conftest import ETCD_MINOR_VERSION, Tab
-from tests.browser.form_helpers import create, open_settings, open_tab
+from tests.browser.form_helpers import create, decline_tls, open_settings, open_tab
 from tests.scenarios.panels import (
     PASSWORD,
     etcdctl,
@@ -67,6 +67,7 @@ def fill_in(tab, name, host):
         page.get_by_role("checkbox", name=other).uncheck()
     page.get_by_role("checkbox", name=host).check()
     page.get_by_label("Name", exact=True).fill(name)
+    decline_tls(page)
     open_settings(page)
     page.select_option("#id_version", dependencies.etcd_dir(ETCD_MINOR_VERSION).name)
     page.get_by_label("Cluster token").fill("etcd-cluster")

@@ -102,12 +102,12 @@ def test_zone_records_appear_once_a_domain_is_entered(page):
     expect(zone).to_contain_text("Records of the panel's name server cluster-1-dns")
     choose(page, "The panel lists the records")
     expect(zone).to_contain_text("Add these records to the zone")
-    expect(zone).to_contain_text("_etcd-server._tcp.etcd.example.com.")
+    expect(zone).to_contain_text("_etcd-server-ssl._tcp.etcd.example.com.")
     page.context.grant_permissions(["clipboard-read", "clipboard-write"])
     zone.get_by_role("button", name="Copy").click()
     expect(page.locator("#announcement")).to_have_text("Copied")
     copied = page.evaluate("navigator.clipboard.readText()")
-    assert copied.splitlines()[0].startswith("_etcd-server._tcp.etcd.example.com.")
+    assert copied.splitlines()[0].startswith("_etcd-server-ssl._tcp.etcd.example.com.")
 
 
 def test_version_disables_unsupported_modes(page):
@@ -174,7 +174,7 @@ def test_modes_work_without_javascript(tab_with):
     choose(page, "DNS SRV records")
     page.fill("#id_discovery\\.domain", "etcd.example.com")
     page.get_by_role("button", name="Show the plan").click()
-    expect(page.locator("#zone-lines")).to_contain_text("_etcd-server._tcp")
+    expect(page.locator("#zone-lines")).to_contain_text("_etcd-server-ssl._tcp")
     expect(plan(page)).to_contain_text("3 members of etcd")
 
 

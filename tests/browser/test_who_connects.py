@@ -30,7 +30,7 @@ def created(page):
     return spec.bind_address, spec.has_certificates
 
 
-def test_the_address_and_tls_follow_the_answer_and_the_hosts(tab):
+def test_the_address_follows_the_answer_and_the_hosts(tab):
     page = tab.open("/clusters/new/")
     address, tls = page.get_by_label("Bind address"), page.get_by_label("Mutual TLS")
     expect(address).to_be_hidden()
@@ -40,7 +40,7 @@ def test_the_address_and_tls_follow_the_answer_and_the_hosts(tab):
     address.fill("0.0.0.0")
     answer(page, "container").check()
     expect(address).to_be_hidden()
-    expect(tls).not_to_be_checked()
+    expect(tls).to_be_checked()
 
     page.get_by_role("button", name="Select all 2 systemd hosts").click()
     expect(answer(page, "remote")).to_be_checked()
@@ -75,7 +75,7 @@ def test_an_import_follows_its_file_until_the_answer_is_chosen(tab):
     expect(answer(page, "remote")).to_be_checked()
     expect(page.get_by_label("Bind address")).to_have_value("10.0.1.1")
     answer(page, "machine").check()
-    expect(page.locator("#plan-reachability")).to_contain_text("Only programs on")
+    expect(page.locator("#plan-reachability")).to_contain_text("or web page on")
     page.locator("#create button").click()
     assert created(page) == ("127.0.0.1", False)
 

@@ -14,6 +14,7 @@ from django.db import OperationalError
 from django.utils import timezone
 
 from clusters import actions, queries
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.core.request import DiscoveryRequest
 from clusters.core.text import say
 from clusters.management import host_checks, operation_start, progress
@@ -32,15 +33,29 @@ def test_command_prints_the_queued_operation(create):
     assert (operation.actor_name, operation.via) == ("(command)", "command")
 
 
-def test_a_create_with_auto_compaction_has_no_warning(create):
-    done = create("--option", "auto_compaction_retention=1h")
+@pytest.mark.parametrize(
+    ("arguments", "expected"),
+    [
+        ("", (True, True, COMPACTION)),
+        ("--tls --auto-defragment", (True, True, COMPACTION)),
+        ("--no-tls", (False, True, COMPACTION | NARROW_CORS)),
+        (
+            "--no-auto-defragment --option auto_compaction_retention=0",
+            (True, False, {"auto_compaction_retention": "0"}),
+        ),
+    ],
+)
+def test_each_default_can_be_declined(create, arguments, expected):
+    done = create(*arguments.split())
     assert (done.code, done.err) == (0, "")
+    cluster = Cluster.objects.get()
+    defragments = hasattr(cluster, "auto_defragmentation")
+    assert (bool(cluster.tls), defragments, cluster.options) == expected
 
 
 def test_json_output_has_the_operation_and_cluster(create):
     result = create("--json").json()
     operation = Operation.objects.get()
-    assert [each["code"] for each in result.pop("warnings")] == ["no_auto_compaction"]
     assert result == {
         "operation": str(operation.pk),
         "cluster": "a",
@@ -85,7 +100,7 @@ def test_every_argument_reaches_the_definition(create):
 @pytest.mark.parametrize("written", ["010000", "10_000", "0x2710"])
 def test_numeric_options_accept_several_notations(create, written):
     assert create("--option", f"snapshot-count={written}").code == 0
-    assert Cluster.objects.get().options == {"snapshot_count": 10_000}
+    assert Cluster.objects.get().options == COMPACTION | {"snapshot_count": 10_000}
 
 
 def test_every_discovery_argument_reaches_the_request():
@@ -119,7 +134,7 @@ def test_dns_plan_shows_the_domain_and_zone_records(create):
     done = create(*arguments.split())
     assert (done.code, done.err) == (0, "")
     assert "Members find each other by dns_srv at etcd.example." in done.out
-    assert "_etcd-server._tcp.etcd.example." in done.out
+    assert "_etcd-server-ssl._tcp.etcd.example." in done.out
 
 
 def test_discovery_error_names_its_field(create):
@@ -226,7 +241,7 @@ def test_conflict_reports_the_running_operation(create):
 
 
 def test_a_dry_run_prints_the_plan_and_writes_nothing(create):
-    done = create("--dry-run", "--token", "etcd-cluster")
+    done = create("--dry-run", "--no-tls", "--token", "etcd-cluster")
     assert done.code == 0
     assert "of which 1 can fail" in done.out
     assert "etcd1  ade526d28b1f92f7  world  127.0.0.1:23791" in done.out
@@ -252,7 +267,7 @@ def test_json_dry_run_has_the_whole_plan(create):
 
 def test_wait_prints_each_line_and_then_the_members(create, late_worker, monkeypatch):
     monkeypatch.setenv("PATH", sysconfig.get_path("scripts"), prepend=os.pathsep)
-    done = create("--wait", "--token", "etcd-cluster")
+    done = create("--wait", "--no-tls", "--token", "etcd-cluster")
     assert (done.code, done.err) == (0, "")
     assert done.out.startswith("[0/0] ")
     assert "[1/15] " in done.out

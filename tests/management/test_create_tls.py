@@ -46,7 +46,7 @@ def test_der_files_get_the_command_that_converts_them(create, tmp_path):
     key.write_bytes(
         ca.private_key.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption())
     )
-    assert "(--tls)" in create(*arguments).err
+    assert "(--tls)" in create("--no-tls", *arguments).err
     assert "openssl x509 -inform DER" in create("--tls", *arguments).err
     chain.write_text(ca.chain)
     assert "openssl pkey -inform DER" in create("--tls", *arguments).err

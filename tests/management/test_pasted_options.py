@@ -11,6 +11,7 @@ from clusters.api.fields import OptionsField
 from clusters.api.parsers import JsonParser
 from clusters.core.compose.importer import read_compose
 from clusters.core.etcd.cipher_suites import REQUIRED, STRONG, TLS13
+from clusters.core.etcd.default_options import COMPACTION
 from clusters.core.etcd.fixed_flags import FIXED
 from clusters.core.etcd.flag_releases import as_flag
 from clusters.core.etcd.other_flags import REFUSED
@@ -98,7 +99,7 @@ def test_fixed_values_are_accepted_and_not_stored(run, api, docker):
     }
     api.post("/clusters/", {"name": "b", "tls": True, "options": options})
     stored = Cluster.objects.values_list("options", flat=True)
-    assert list(stored) == [{"cipher_suites": REQUIRED}] * 2
+    assert list(stored) == [COMPACTION | {"cipher_suites": REQUIRED}] * 2
 
 
 def test_fixed_value_changes_no_existing_cluster(run, plan, shop):
@@ -109,7 +110,7 @@ def test_fixed_value_changes_no_existing_cluster(run, plan, shop):
 
 
 def test_client_cert_auth_must_agree_with_tls(run, plan, shop):
-    assert "Turn TLS on" in run("create_cluster", "a", "--client-cert-auth")
+    assert "Turn TLS on" in run("create_cluster", "a", "--no-tls", "--client-cert-auth")
     assert "Turn TLS on" in run("set_options", "shop", "--client-cert-auth")
     assert "Turn TLS on" in plan(name="shop", options={"client-cert-auth": True})
     assert "weaken" in run("create_cluster", "a", "--tls", "--client-cert-auth=0")

@@ -130,7 +130,8 @@ def test_it_says_who_can_connect_with_any_security(visitor, docker, security):
     tls = {"tls": INITIAL_TLS.as_json()} if security == "tls" else {}
     observe(builders.cluster_row("demo", **tls), wants_login=security == "password")
     text = visitor.get(PATH).root.id("exposure").text
-    assert text.startswith("Only programs on the panel's machine and containers on")
+    who = "Only programs" if tls else "Any program or web page"
+    assert text.startswith(f"{who} on the panel's machine")
     assert ("Mutual TLS" if tls else "Clients must authenticate") in text
 
 

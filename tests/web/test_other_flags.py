@@ -3,6 +3,7 @@
 import pytest
 
 from clusters.core.errors import SpecError
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.core.rollouts.file import read_definitions
 from clusters.management.arguments import parse_option_pairs, rewrite_etcd_flags
 from clusters.models import Cluster, Operation
@@ -40,7 +41,9 @@ def test_create_form_asks_for_the_acceptance(visitor, docker):
     assert "--bcrypt-cost" in page.root.id(f"notes-{FIELD}").text
     assert not Cluster.objects.exists()
     assert visitor.post("/clusters/new/", data | ACCEPT).redirect_url
-    assert Cluster.objects.get().options == {"bcrypt_cost": 12}
+    assert Cluster.objects.get().options == COMPACTION | NARROW_CORS | {
+        "bcrypt_cost": 12
+    }
 
 
 def test_import_page_offers_to_keep_other_flags(visitor, docker):
@@ -49,7 +52,9 @@ def test_import_page_offers_to_keep_other_flags(visitor, docker):
     page = visitor.post("/clusters/import/", data | {"intent": "plan"})
     assert page.root.one("input", value="other_flag")["name"] == "accept"
     assert visitor.post("/clusters/import/", data | ACCEPT).redirect_url
-    assert Cluster.objects.get().options == {"bcrypt_cost": 12}
+    assert Cluster.objects.get().options == COMPACTION | NARROW_CORS | {
+        "bcrypt_cost": 12
+    }
 
 
 def test_restore_form_removes_the_flags_that_it_no_longer_lists():

@@ -156,8 +156,7 @@ def _check_loopback(facts: ClusterFacts, urls: Sequence[str]) -> Results:
         text=say("Any program or web page on the members' machine can reach the keys"),
         evidence=(line,),
         remedies=(_enable_tls(facts), *remedies) if facts.is_managed else remedies,
-        # `diagnose` must not fail for every etcd on a developer's machine.
-        severity=Severity.WARNING if facts.is_managed else Severity.INFO,
+        severity=Severity.INFO,
         subject=("loopback",),
     )
 

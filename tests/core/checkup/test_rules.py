@@ -35,7 +35,7 @@ from clusters.core.checkup.facts import (
 from clusters.core.checkup.results import ItemCode
 from clusters.core.checkup.rules import RULES, run_checkup
 from clusters.core.clock import DAY
-from clusters.core.cluster_finding import Severity
+from clusters.core.cluster_finding import RemedyKind, Severity
 from clusters.core.epochs import PanelState
 from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.etcd.v2_keys import V2Usage
@@ -145,9 +145,21 @@ def test_a_new_loopback_cluster_gets_only_suggestions():
     )
     assert "ca_expiring" not in result.passed
     assert severities(result) == {
+        "no_authentication": "info",
         "no_offsite_backup": "info",
         "no_panel_archive": "info",
     }
+
+
+def test_a_plain_loopback_cluster_is_offered_tls_or_authentication():
+    item = checkup(client_urls=(LOCAL,)).items["no_authentication"]
+    assert "program or web page" in str(item.text)
+    assert [each.kind for each in item.remedies] == [
+        RemedyKind.ENABLE_TLS,
+        RemedyKind.ENABLE_AUTH,
+    ]
+    assert not checkup({"has_authentication": True}, client_urls=(LOCAL,)).items
+    assert not checkup(client_urls=("https://127.0.0.1:2379",)).items
 
 
 @pytest.mark.parametrize(

@@ -183,4 +183,4 @@ def test_process_hosts_of_different_workers_cannot_share_a_cluster():
 def test_a_plan_says_who_reaches_a_cluster_on_the_loopback_of_an_ssh_host():
     host = machine(1, HostKind.SYSTEMD, uses_ssh=True)
     text = str(describe_access(spec(host), {"m1": host}))
-    assert text == "Only programs on m1 can connect."
+    assert text == "Any program or web page on m1 can connect."

@@ -1,12 +1,14 @@
 """The version, size, ports and options of a cluster restored from a snapshot."""
 
 from functools import partial
+from uuid import uuid4
 
 import pytest
 
 from clusters import actions
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.errors import SpecError
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.models import Cluster, Snapshot
 from tests.engine.conftest import ACTOR
 
@@ -42,6 +44,19 @@ def test_the_default_version_is_the_one_that_wrote_the_snapshot(taken):
     taken.save()
     cluster = restore(taken).cluster
     assert (cluster.version, cluster.image) == ("3.6.17", "own.test/etcd:v3.6.17")
+
+
+def test_a_copy_follows_its_source_and_an_upload_gets_the_defaults(taken):
+    copy = restore(taken).cluster
+    assert copy.options == Cluster.objects.get(name="a").options
+    assert not copy.tls
+    assert not hasattr(copy, "auto_defragmentation")
+    taken.manifest |= {"uploaded": True, "create": {"name": "a", "size": 3}}
+    taken.cluster_uuid = str(uuid4())
+    taken.save()
+    upload = restore(taken, "c").cluster
+    assert upload.options == COMPACTION | NARROW_CORS
+    assert hasattr(upload, "auto_defragmentation")
 
 
 def test_settings_replace_those_of_the_old_cluster(taken, finish):

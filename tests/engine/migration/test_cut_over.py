@@ -591,10 +591,9 @@ def test_the_target_gets_limits_that_only_the_source_s_variables_set(move):
     assert summarize_migration(move.view)["carried"] == []
 
 
-def test_the_source_s_auto_compaction_replaces_the_preselected_one(move):
+def test_the_source_s_auto_compaction_replaces_the_default_one(move):
     move.start_source(flags=["--auto-compaction-retention=7h"])
     move.connect(options=COMPACTION)
-    Operation.objects.update(via="form")
     assert move.run(rehearse_migration(ACTOR, "old", "shop")) == DONE
     assert move.cut_over() == DONE
     assert Cluster.objects.get(name="shop").options["auto_compaction_retention"] == "7h"

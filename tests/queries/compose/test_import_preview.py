@@ -3,6 +3,7 @@ from pathlib import Path
 
 import pytest
 
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.models import DiscoveryToken
 from clusters.queries import preview_cluster
 from clusters.queries.compose.import_preview import ImportLine, read_import
@@ -100,4 +101,20 @@ def test_an_export_is_imported_as_the_same_definition():
         "demo",
         "3.6.17",
     )
-    assert cluster_request.options == {"snapshot_count": 5000}
+    assert cluster_request.options == COMPACTION | NARROW_CORS | cluster.options
+
+
+def test_an_import_gets_the_defaults_for_which_its_file_has_no_setting():
+    view = read("static-official")
+    assert (view.request.tls, view.request.auto_defragment) == (False, True)
+    assert view.request.options == COMPACTION | NARROW_CORS
+    assert "auto_compaction_retention=1h" in view.changed[-1].text
+    assert not read("static-official", auto_defragment=False).request.auto_defragment
+
+
+def test_an_import_keeps_a_declined_compaction_and_the_default_cors():
+    options = NARROW_CORS | {"auto_compaction_retention": "0"}
+    cluster_row("demo", version="3.6.17", options=options)
+    shown = export_cluster("demo", "compose")
+    view = read_import(shown.text, name="copy", hosts=("docker",))
+    assert (view.request.options, view.not_understood) == (options, ())

@@ -11,12 +11,13 @@ from clusters.actions.accounts.users import set_viewer
 from clusters.actions.external import migrated_source
 from clusters.actions.migration import conflicts, late_writes, requests
 from clusters.core.advice.evidence import Evidence
-from clusters.core.etcd.default_options import COMPACTION
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.keyspace.errors import no_quorum_error
 from clusters.core.migration.results import CopyOutcome
 from clusters.core.text import say
 from clusters.models import (
+    AutoDefragmentation,
     CheckupEvidence,
     Cluster,
     ClusterMigration,
@@ -113,18 +114,31 @@ def test_a_higher_request_limit_is_proposed_and_warned_of(visitor, row):
         ("form", "1h", "7h", True),
         ("form", "2h", "7h", False),
         ("form", "1h", "0", False),
-        ("rest", "1h", "7h", False),
+        ("rest", "1h", "7h", True),
     ],
 )
-def test_only_a_preselected_auto_compaction_is_replaced(
-    row, via, own, found, is_carried
-):
+def test_only_the_default_auto_compaction_is_replaced(row, via, own, found, is_carried):
     store_evidence(row.source, flags={"auto-compaction-retention": found})
     create = {"kind": "create", "request": {"options": COMPACTION}}
     Operation.objects.create(cluster=row.target, state="succeeded", via=via, **create)
     row.target.options = COMPACTION | {"auto_compaction_retention": own}
     carried = compare_clusters(row.source, row.target).options
     assert carried == ({"auto_compaction_retention": found} if is_carried else {})
+
+
+def test_the_source_s_cors_and_thresholds_replace_the_defaults(row):
+    store_evidence(row.source, flags={"cors": "https://app.example.org:443"})
+    create = {"kind": "create", "request": {"options": NARROW_CORS}}
+    Operation.objects.create(cluster=row.target, state="succeeded", **create)
+    row.target.options = NARROW_CORS
+    AutoDefragmentation.objects.create(cluster=row.target)
+    assert not compare_clusters(row.source, row.target).settings
+    AutoDefragmentation.objects.create(cluster=row.source, percent=30)
+    found = compare_clusters(row.source, row.target)
+    assert found.options == {"cors": "https://app.example.org:443"}
+    assert [(one.values["percent"], one.is_carried) for one in found.settings] == [
+        (30, True)
+    ]
 
 
 def test_a_chosen_target_shows_what_clients_need(visitor, target):

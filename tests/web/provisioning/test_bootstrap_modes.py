@@ -60,13 +60,13 @@ def test_unknown_mode_is_a_field_error(visitor):
     ],
 )
 def test_unsupported_mode_stays_visible_with_the_reason(visitor, version, mode, reason):
-    page = visitor.preview(version=version)
+    page = visitor.preview(version=version, tls="")
     assert page.root.id(f"mode-{mode}").has("disabled")
     assert reason in card(page, mode).text
-    page = visitor.preview(version=version, bootstrap=mode)
+    page = visitor.preview(version=version, bootstrap=mode, tls="")
     assert not page.root.id(f"mode-{mode}").has("disabled")
     assert reason in page.notes("bootstrap")
-    assert visitor.create(version=version, bootstrap=mode).status == 422
+    assert visitor.create(version=version, bootstrap=mode, tls="").status == 422
 
 
 @pytest.mark.parametrize(
@@ -78,7 +78,7 @@ def test_unsupported_mode_stays_visible_with_the_reason(visitor, version, mode, 
     ],
 )
 def test_versions_are_filtered_by_mode(visitor, mode, expected_versions):
-    page = visitor.preview(bootstrap=mode)
+    page = visitor.preview(bootstrap=mode, tls="")
     options = [o["value"] for o in page.root.id("id_version").all("option")]
     assert options == ["", *expected_versions]
     assert page.root.id("version-rest").text
@@ -368,8 +368,8 @@ def test_zone_records_can_be_copied_before_creating(visitor):
     zone = page.root.id("zone")
     assert "Add these records to the zone" in zone.text
     lines = page.root.id("zone-lines").text
-    assert "_etcd-server._tcp.etcd.example.com." in lines
-    assert "_etcd-client._tcp.etcd.example.com." in lines
+    assert "_etcd-server-ssl._tcp.etcd.example.com." in lines
+    assert "_etcd-client-ssl._tcp.etcd.example.com." in lines
     assert "etcd1.etcd.example.com." in lines
     assert zone.one("button")["data-copy"] == "zone-lines"
 

@@ -20,7 +20,7 @@ def test_form_is_prefilled_and_shows_its_plan(visitor, docker):
     assert "3 members of etcd 3.7.4, survives 1 failure" in plan
     assert "etcd1" in plan
     assert "127.0.0.1:23791" in plan
-    assert "http://etcd3:2380" in plan
+    assert "https://etcd3:2380" in plan
     assert "cluster-1-net" in plan
     assert "quay.io/coreos/etcd:v3.7.4" in plan
 

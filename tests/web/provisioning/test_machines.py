@@ -29,14 +29,14 @@ def test_the_form_shows_zones_and_selects_all_machines_at_once(visitor):
 
 
 def test_the_form_offers_the_warning_and_shows_addresses_and_losses(visitor):
-    page = visitor.create(name="demo", hosts=HOSTS, tls_default="")
+    page = visitor.create(name="demo", hosts=HOSTS, tls="")
     assert page.status == 422
     assert "I accept: traffic between machines is not encrypted" in page.notes("hosts")
     plan = page.root.id("plan").text
     assert "m3 (west) · 10.0.0.3:23792" in plan
     assert "Losing zone east (etcd1, etcd3) leaves 1 of 3 voters: writes stop" in plan
 
-    accepted = {"accept": "no_tls", "tls_default": ""}
+    accepted = {"accept": "no_tls", "tls": ""}
     assert visitor.create(name="demo", hosts=HOSTS, **accepted).status == 302
     members = Cluster.objects.get().to_spec().members
     assert [m.published_address for m in members] == [

@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS, RETENTION
 from clusters.models import CertificateAuthority, Cluster, Operation, Store
 from tests.pki.authorities import intermediate
 from tests.support import builders
@@ -14,19 +15,24 @@ def is_on(page):
     return page.root.id("id_tls").has("checked")
 
 
-def test_the_switch_follows_the_hosts_and_the_bind_address(visitor):
+def test_the_form_starts_with_the_defaults_of_a_new_cluster(visitor):
     page = visitor.get("/clusters/new/")
-    assert not is_on(page)
-    assert page.root.id("plan-tls").text.startswith("No TLS")
-    assert is_on(visitor.preview(bind_address="0.0.0.0"))
-    page = visitor.create(hosts=HOSTS, intent="plan")
     assert is_on(page)
     assert page.root.id("plan-tls").text.startswith("Mutual TLS")
-    back = {**page.answers, "hosts": "docker"}
-    assert not is_on(visitor.post("/clusters/new/", back, intent="plan"))
-    # A switch that was shown as on is not turned off unseen.
-    assert visitor.post("/clusters/new/", back).status == 302
-    assert Cluster.objects.get().to_spec().has_certificates
+    assert visitor.post("/clusters/new/", page.answers).status == 302
+    cluster = Cluster.objects.get()
+    assert (bool(cluster.tls), cluster.options) == (True, COMPACTION)
+    assert hasattr(cluster, "auto_defragmentation")
+
+
+def test_what_a_failed_create_declined_stays_declined_in_its_form(visitor):
+    declined = {"tls": "", "auto_defragment": "", f"options.{RETENTION}": "0"}
+    assert visitor.create(name="a", **declined).status == 302
+    assert Cluster.objects.get().options == NARROW_CORS | {RETENTION: "0"}
+    page = visitor.get("/clusters/new/", **{"from": Operation.objects.get().pk})
+    assert page.answers.keys().isdisjoint({"tls", "auto_defragment"})
+    assert page.answers[f"options.{RETENTION}"] == ["0"]
+    assert "cors" not in page.root.id("id_options.other").text
 
 
 def test_a_switch_that_the_user_set_stays(visitor):
@@ -41,7 +47,7 @@ def test_a_switch_that_the_user_set_stays(visitor):
 
 
 def test_hidden_tls_settings_are_ignored(visitor):
-    assert visitor.create(server_names="a.test", ca_key="x").status == 302
+    assert visitor.create(tls="", server_names="a.test", ca_key="x").status == 302
     assert Cluster.objects.get().server_names == []
 
 

@@ -45,8 +45,8 @@ def replan(visitor, page, **changes):
 @pytest.mark.parametrize(
     ("answers", "result", "header"),
     [
-        ({}, ("127.0.0.1", False), "same machine and containers"),
-        ({"who_connects": "container"}, ("127.0.0.1", False), "and containers"),
+        ({}, ("127.0.0.1", True), "same machine and containers"),
+        ({"who_connects": "container"}, ("127.0.0.1", True), "and containers"),
         ({"who_connects": "remote"}, ("10.0.0.9", True), "open to other machines"),
         ({"who_connects": "remote", "hosts": "m2"}, ("10.0.0.2", True), "other mach"),
         (
@@ -55,7 +55,7 @@ def replan(visitor, page, **changes):
             "open to other machines",
         ),
         (
-            {"who_connects": "container", "hosts": "local"},
+            {"who_connects": "container", "hosts": "local", "tls": ""},
             ("127.0.0.1", False),
             "same machine",
         ),
@@ -88,7 +88,7 @@ def test_the_address_follows_the_host_until_the_user_enters_one(visitor):
     page = replan(visitor, page, who_connects="machine")
     assert shown(page) == ("machine", "")
     assert page.root.id("plan-reachability").text.startswith("Only programs on m2")
-    assert not page.root.id("id_tls").has("checked")
+    assert page.root.id("id_tls").has("checked")
 
 
 @pytest.mark.parametrize("answer", ["machine", "container", "remote"])
@@ -190,7 +190,7 @@ def restore(request, visitor, settings, tmp_path):
 
 def test_a_restore_stays_on_loopback_by_default(restore):
     page, send = restore()
-    assert page.root.id("restore-access").text.startswith("Only programs on")
+    assert page.root.id("restore-access").text.startswith("Any program or web page on")
     assert created(send(page)) == ("127.0.0.1", False)
 
 
@@ -238,7 +238,7 @@ def test_a_target_on_loopback_differs_from_a_source_on_the_network(visitor):
     store_migration(source, target, **REHEARSED)
     page = visitor.get("/clusters/old/migration/")
     assert difference in page.root.id("differences").text
-    assert page.root.id("target-reachability").text.startswith("Only programs on")
+    assert page.root.id("target-reachability").text.startswith("Any program or web")
 
 
 def test_the_header_links_to_the_change_for_those_who_may(visitor):
