@@ -26,6 +26,7 @@ from clusters.api.responses import (
 from clusters.api.schema import get_openapi_schema
 from clusters.api.views.not_found import NotFoundView
 from clusters.core.discovery_config import StoreAccess
+from clusters.core.provisioning.defaults import new_cluster_request
 from clusters.core.request import ClusterRequest, DiscoveryRequest, StoreRequest
 from clusters.queries import cluster_rows as row_views
 from clusters.queries.clusters import detail as cluster_views
@@ -145,7 +146,7 @@ def test_body_defaults_match_request_defaults():
     body = cluster_bodies.CreateBody(data={"name": "a"})
     assert body.is_valid()
 
-    assert body.as_request() == ClusterRequest(name="a")
+    assert body.as_request() == new_cluster_request(name="a")
 
     store = discovery_bodies.StoreBody(data={"name": "a"})
     assert store.is_valid()
