@@ -178,7 +178,7 @@ class Command(PanelCommand):
             )
         self.print_line(textwrap.fill(f"{example.title}: {example.help}", 80))
         self.print_line()
-        self.print_line(example.text)
+        self.print_data(example.text)
 
     def _print_first_write(
         self, name: str, added: AddedApplication, location: str, folder: Path | None
@@ -195,7 +195,7 @@ class Command(PanelCommand):
             if added.password
             else _("Next, write its first key:")
         )
-        self.print_line(command)
+        self.print_data(command)
 
 
 def _as_json(view: ApplicationView, paths: list[Path]) -> dict[str, Any]:
