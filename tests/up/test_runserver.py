@@ -161,6 +161,7 @@ def test_the_usual_commands_give_a_panel_that_creates_a_cluster(checkout):
 
 def test_the_worker_may_start_first_and_its_broker_is_replaced(checkout):
     checkout.panel.environment["ETCDPANEL_DEBUG"] = "True"
+    del checkout.panel.environment["ETCDPANEL_COMMAND"]
     worker = checkout.start(*CELERY)
     until(lambda: "manage.py migrate" in checkout.output)
     checkout.runserver()

@@ -82,7 +82,7 @@ def test_a_new_role_on_a_target_with_etcd_3_4_is_no_difference_of_the_copy(
     wiring._driver.cache_clear()
     full_check.observe_host(process_host)
     move.start_source(line="3.4")
-    move.connect(version="3.4")
+    move.connect(version="3.4", accept=("release_data_loss",))
     move.at(
         "prove_copy.before_intent",
         lambda: call_auth(move, "shop", "RoleAdd", name="new"),

@@ -45,7 +45,8 @@ def test_uploaded_snapshot_is_verified_and_restored(discovery_panel, line, host,
     submit_and_wait(driven, "POST", f"/snapshots/{row['id']}/restore/", body)
     assert keys(driven, name) == {b"key-0", b"key-3", b"key-4", b"key-5"}
     cluster = driven.get(f"/clusters/{name}/")
-    assert cluster["version"].startswith(f"{line}."), cluster["version"]
+    # The test bed's 3.4 has data-loss bugs, so the next minor version replaces it.
+    assert cluster["version"].startswith(f"{max(line, '3.5')}."), cluster["version"]
     assert cluster["verdict"]["state"] == "healthy", json.dumps(cluster["verdict"])
 
 
