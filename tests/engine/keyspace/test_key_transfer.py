@@ -33,7 +33,6 @@ from clusters.etcd.keyspace.session import KeySession
 from clusters.etcd.revision_keys import RevisionKeys
 from clusters.models import ApiToken, AuditEntry, Operation
 from clusters.models.operation import Via
-from clusters.queries.advisory import collect_advisory
 from clusters.queries.audit.filters import AuditFilter
 from clusters.web.timeline import build_timeline
 from tests.engine.conftest import ACTOR
@@ -263,7 +262,8 @@ def test_a_rename_deletes_only_copied_and_unchanged_keys(keys, monkeypatch):
         keys.put({"new/005": b"v"}, keys.client.lease(600).id)
 
     monkeypatch.setattr(KeyWriter, "restore", race)
-    done = run(keys, file_id, prefix=old, new_prefix=new, rename=True)
+    options = {"prefix": old, "new_prefix": new, "rename": True}
+    done = run(keys, file_id, accept=list(warnings(file_id, **options)), **options)
     assert under(keys, "old/") == {
         "002": b"edited",
         "003": b"v",
@@ -275,10 +275,8 @@ def test_a_rename_deletes_only_copied_and_unchanged_keys(keys, monkeypatch):
     assert (
         "Wrote 198 keys. Deleted 196 old keys. 5 old keys remain." in done.explanation
     )
-    assert (done.state, done.condition) == ("succeeded", "incomplete")
+    assert (done.error_code, done.condition) == ("keys_skipped", "incomplete")
     assert done.title == "Rename keys of prod"
-    (phase,) = build_timeline(done).phases
-    assert (phase.title, phase.steps[0].step.message) == ("Keys", "")
 
 
 def test_a_rename_says_what_remains_and_the_page_keeps_leases(keys, client, ann):
@@ -311,8 +309,11 @@ def test_a_rename_warns_of_overwrites_and_names_the_key_that_it_skips(keys):
     found = warnings(file_id, keep_existing=True, **options)
     assert "keys_overwritten" not in found
     assert "taken" in found["old_keys_remain"]
-    done = run(keys, file_id, **options)
+    done = run(keys, file_id, accept=["keys_overwritten", "old_keys_remain"], **options)
     assert keys.values() == {"new/a": b"old", "old/lock": b"1"}
+    assert (done.state, done.condition) == ("succeeded", "incomplete")
+    (phase,) = build_timeline(done).phases
+    assert (phase.title, phase.steps[0].step.message) == ("Keys", "")
     assert f"(attached to a lease): {old}lock." in done.explanation
     assert "the file" not in str(done)
 
@@ -347,7 +348,8 @@ def test_a_rename_does_not_revive_a_lock_and_names_keys_outside_its_folder(keys)
     file_id = staging.stage_copy(ACTOR, "prod", "prod", options["prefix"])
     assert "shople" in warnings(file_id, **options)["separator_differs"]
     lease.revoke()
-    run(keys, file_id, rename=True, include_leased=True, **options)
+    options |= {"rename": True, "include_leased": True}
+    run(keys, file_id, accept=["separator_differs"], **options)
     assert set(keys.values()) == {"shop/a", "shople"}
 
 
@@ -368,12 +370,14 @@ def test_a_rename_that_makes_secrets_unreadable_warns_and_can_be_reversed(keys):
     options = {"prefix": old, "new_prefix": new}
     assert "encrypted_for_name" in warnings(file_id, **options)
     assert "kubernetes_keys_deleted" in warnings(file_id, rename=True, **options)
-    with collect_advisory() as reported:
-        done = run(keys, file_id, rename=True, **options)
-    assert "encrypted_for_name" in {each.code for each in reported}
-    assert done.condition == "succeeded"
+    accept = list(warnings(file_id, rename=True, **options))
+    assert (
+        run(keys, file_id, 0, accept, rename=True, **options).condition == "succeeded"
+    )
     back = staging.stage_copy(ACTOR, "prod", "prod", new)
-    assert run(keys, back, prefix=new, new_prefix=old, rename=True).state == "succeeded"
+    options = {"prefix": new, "new_prefix": old, "rename": True}
+    accept = list(warnings(back, **options))
+    assert run(keys, back, accept=accept, **options).state == "succeeded"
 
 
 def _random_file(rng, turn):

@@ -70,9 +70,8 @@ def test_deleted_keys_are_restored_and_the_restore_is_undone(
     assert keys(driven, name) == before
     assert driven.get(f"/clusters/{name}/")["verdict"]["state"] == "healthy"
 
-    submit_and_wait(
-        driven, "POST", f"/clusters/{name}/undo-restore/", {"confirm": name}
-    )
+    undo = {"confirm": name, "accept": ["empties_cluster"]}
+    submit_and_wait(driven, "POST", f"/clusters/{name}/undo-restore/", undo)
     assert keys(driven, name) == frozenset()
 
     other = f"{name}-2"

@@ -21,6 +21,8 @@ from tests.up.panels import until
 
 pytestmark = pytest.mark.guarantee
 
+EMPTIES = ["empties_cluster"]
+
 
 def connect(endpoint):
     host, _, port = endpoint.rpartition(":")
@@ -82,7 +84,7 @@ def test_replaced_data_survives_a_resize_and_a_second_restore(
     empty, first = snapshot(driven, name), endpoints(driven, name)[0]
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)
-        restore(driven, name, empty)
+        restore(driven, name, empty, accept=EMPTIES)
     (original,) = snapshots_for(driven, name, "before_restore")
     assert original["is_sound"]
     (after,) = until(lambda: snapshots_for(driven, name, "after_restore"))
@@ -92,7 +94,7 @@ def test_replaced_data_survives_a_resize_and_a_second_restore(
     replaced = writes.missing(first)
     assert len(replaced) > 20
 
-    restore(driven, name, empty)
+    restore(driven, name, empty, accept=EMPTIES)
     revisions.append(put(first, "other"))
     submit_and_wait(
         driven, "POST", f"/clusters/{name}/resize/", {"size": 1, "confirm": name}
@@ -202,7 +204,7 @@ def test_an_old_etcdutl_is_reported_before_anything_stops_or_replaced(tmp_path):
         put(only, "key-1")
         running = find_member_processes(driven.panel, "old")
         path = f"/snapshots/{empty}/restore/"
-        done = attempt(driven, path, in_place=True, confirm="old")
+        done = attempt(driven, path, in_place=True, confirm="old", accept=EMPTIES)
         assert (done["state"], done["code"]) == ("rejected", "cannot_raise_revision")
         assert find_member_processes(driven.panel, "old") == running
 
@@ -218,7 +220,7 @@ def test_an_old_etcdutl_is_reported_before_anything_stops_or_replaced(tmp_path):
         submit_and_wait(driven, "POST", "/clusters/old/clone/", kept)
         assert put(*endpoints(driven, "copy"), "other") == 3
 
-        restore(driven, "old", empty, raise_revision=False)
+        restore(driven, "old", empty, raise_revision=False, accept=EMPTIES)
         assert put(only, "other") == 2
 
         folder = dependencies.etcd_dir("3.6")
