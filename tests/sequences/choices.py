@@ -52,13 +52,14 @@ def save_by_name(world: World, name: str) -> list[Any]:
     raise SequenceError(f"the name {name} selects a snapshot of another cluster")
 
 
-def check_latest_of_deleted(world: World) -> None:
-    """Require that `latest` is of the data that the deleted cluster last served."""
-    body = {"at": "latest", "name": "never", "accept": ["size_even"]}
-    body["accept"] += world.host.warnings
+def read_newest_of_deleted(world: World) -> tuple[Snapshot, str]:
+    """Like `read_newest`. The name must select the data that was last served."""
+    body = {"name": "never", "accept": ["size_even", *world.host.warnings]}
     outcome = world.rest.run("POST", world.path("restore/?dry_run=true"), body)
     outcome.require_success()
-    _require_newest(world, outcome.answer, world.rest.snapshots(), 0)
+    preview, rows = outcome.answer, world.rest.snapshots()
+    _require_newest(world, preview, rows, 0)
+    return _read_until(world, rows[preview["source"]], preview["revision"])
 
 
 def list_own(world: World, name: str) -> list[Any]:
@@ -76,7 +77,10 @@ def read_newest(world: World) -> tuple[Snapshot, str]:
 
     It assumes that no key was deleted between the snapshot and the log's end.
     """
-    row, logged = find_newest_row(world), _find_log_end(world)
+    return _read_until(world, find_newest_row(world), _find_log_end(world))
+
+
+def _read_until(world: World, row: Any, logged: int) -> tuple[Snapshot, str]:
     contents, origin = world.snapshots.read(row), row["id"]
     if logged > contents.revision:
         written = world.branch.written.items()

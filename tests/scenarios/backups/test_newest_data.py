@@ -97,10 +97,7 @@ def test_a_time_is_restored_in_place_and_a_deleted_cluster_under_its_name(
     before = keys(driven, name)
     driven.succeeded(driven.delete(name))
     as_new = ("--as", name, "--accept", "size_one")
-    assert "newer_data" in driven.manage(
-        "restore_cluster", name, *as_new, "--dry-run", "--json"
-    )
-    newest = ("restore_cluster", name, "--at", "latest", *as_new)
+    newest = ("restore_cluster", name, *as_new)
     assert "The new cluster has no TLS." in driven.manage(*newest, "--dry-run")
     driven.manage(*newest, "--wait")
     assert keys(driven, name) == before

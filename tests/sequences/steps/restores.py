@@ -4,10 +4,10 @@ from collections.abc import Callable, Collection
 from typing import Any
 
 from tests.sequences.choices import (
-    check_latest_of_deleted,
     find_named,
     list_own,
     read_newest,
+    read_newest_of_deleted,
 )
 from tests.sequences.etcd import Connection, Contents, Endpoint, call
 from tests.sequences.failures import GuaranteeError, SequenceError
@@ -69,8 +69,7 @@ def clone(world: World, step: str) -> None:
 def clone_current(world: World, _: str) -> None:
     """Clone the cluster while it is written, compare the clone, and delete it."""
     name, before = next(world.names), world.acknowledged()
-    body = {"name": name, "accept": ["size_even", *world.host.warnings]}
-    if not world.change("clone/", body):
+    if not world.change("clone/", _build_new_body(world, name)):
         if world.rest.ask("GET", f"/clusters/{name}/")[0] != 404:
             raise SequenceError("the canceled clone was not removed")
     elif world.is_stopped:  # it may have used the snapshot of the stop
@@ -91,6 +90,7 @@ def _check_and_delete_copy(
         if not is_right(call(endpoint, Connection.read).keys):
             raise GuaranteeError(5, "the new cluster differs from its snapshot")
         call(endpoint, lambda etcd: etcd.put("probe", b"1"))
+        _require_raised_revision(world, endpoint)
     world.rest.run(
         "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=false"
     ).require_success()
@@ -114,16 +114,15 @@ def delete_and_restore_by_name(world: World, how: str) -> None:
     world.expect(world.request("DELETE", path))
     if how == "unsaved":
         delete_live_snapshots(world)
-    check_latest_of_deleted(world)
-    row, name = find_named(world), next(world.names)
-    # After a cut-over, the name must select nothing. Then go back to the replaced data.
-    source = _read(world, row or world.undo.row)
-    reference = world.name if row else source.row["id"]
-    accept = (f"--accept={code}" for code in ("size_even", *world.host.warnings))
+    find_named(world)
+    (source, origin), name = read_newest_of_deleted(world), next(world.names)
+    flags = [f"--accept={code}" for code in ("size_even", *world.host.warnings)]
+    flags += [] if world.host.can_raise_revision else ["--keep-revision"]
     with world.writer.paused:
-        command = ("restore-cluster", reference, "--as", name, *accept)
+        command = ("restore-cluster", world.name, "--as", name, *flags)
         world.rest.run_command(*command).require_success()
         _continue_on(world, name, source)
+        world.branch.origin = origin
 
 
 def list_deletes_by_name(world: World) -> list[str]:
@@ -253,6 +252,8 @@ def _continue_on(world: World, name: str, source: Snapshot) -> None:
     if _has_tls(world, name) and not world.has_key_copies:
         world.tls = ON
         world.issue_certificate()
+    endpoint = world.endpoints()[0]
+    _require_raised_revision(world, endpoint)
     switch_model(world, source.contents, source.row["id"], may_go_down=True)
     if world.has_authentication:
         set_login(world)
@@ -264,6 +265,23 @@ def _has_tls(world: World, name: str) -> bool:
 
 def _restore_as_new(world: World, source: Snapshot) -> str:
     name = next(world.names)
-    body = {"name": name, "accept": ["size_even", *world.host.warnings]}
+    body = _build_new_body(world, name)
     world.rest.run("POST", f"{source.path}restore/", body).require_success()
     return name
+
+
+def _build_new_body(world: World, name: str) -> dict[str, Any]:
+    kept = {} if world.host.can_raise_revision else {"raise_revision": False}
+    return {"name": name, "accept": ["size_even", *world.host.warnings], **kept}
+
+
+def _require_raised_revision(world: World, endpoint: Endpoint) -> None:
+    """Resume a watch in a new cluster, as a client of the old one would."""
+    served = max(world.acknowledged().values(), default=1)
+    revision = call(endpoint, Connection.read).revision
+    if world.host.can_raise_revision and (
+        revision <= served
+        or not call(endpoint, lambda etcd: etcd.is_watch_refused(served + 1))
+    ):
+        what = f"a watch after revision {served} misses events; it is at {revision}"
+        raise GuaranteeError(2, what)
