@@ -63,6 +63,9 @@ def test_the_page_names_what_uses_the_cluster_and_detaches_it(
     backup.remove()
     page = tab.open(path)
     expect(page.get_by_text(f"{app.name}, {job.name}.")).to_be_visible()
+    page.get_by_label("to confirm").fill(name)
+    page.get_by_role("button", name="Delete the cluster and its data").click()
+    expect(page.locator("#refused")).to_contain_text("The cluster was not deleted.")
     page.get_by_label("I accept").check()
     page.get_by_label("to confirm").fill(name)
     page.get_by_role("button", name="Delete the cluster and its data").click()
@@ -97,9 +100,10 @@ def test_a_stopped_cluster_is_deleted_with_its_data_in_a_snapshot(driven, name):
 
 
 def test_a_mount_during_the_delete_costs_no_data(engine, driven, add_container, name):  # noqa: F811
-    add_container("job", network=f"{name}-net")  # stopped, so it needs no consent
+    add_container("job", network=f"{name}-net")
     events = engine.events(decode=True, filters={"event": "kill", "type": "container"})
-    _, answer = driven.ask("DELETE", f"/clusters/{name}/?confirm={name}&snapshot=true")
+    query = f"confirm={name}&snapshot=true&accept=containers_attached"
+    _, answer = driven.ask("DELETE", f"/clusters/{name}/?{query}")
     next(e for e in events if e["Actor"]["Attributes"]["name"].startswith(name))
     late = add_container("late", **mounting(f"{name}-etcd2-data"))
     events.close()

@@ -83,8 +83,11 @@ def _save(job: Job) -> tuple[Manifest, Text]:
     if is_minority and not job.skips_unreachable:
         raise Unavailable(_TOO_FEW_HOSTS, code="host_unusable")
     volumes = _find_volumes(job, members)
+    # A majority's snapshot replaces one that is marked as possibly incomplete.
+    has_majority = len(volumes) >= quorum(len(job.spec.voters))
+    known = None if earlier and has_majority and not earlier.has_quorum else earlier
     try:
-        saved = save_most_advanced(own, members, SnapshotReason.BEFORE_DELETE, earlier)
+        saved = save_most_advanced(own, members, SnapshotReason.BEFORE_DELETE, known)
     except BackendError as error:
         if error.code != NOTHING_LEFT:
             raise

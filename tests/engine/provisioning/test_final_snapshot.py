@@ -206,6 +206,7 @@ def test_members_that_are_down_do_not_stop_it(cluster, world, remove, down):
 
     assert (done.state, revision_of(done)) == ("succeeded", revision)
     assert "may lack" not in done.explanation
+    assert Snapshot.objects.get(pk=done.final_snapshot).manifest["has_quorum"]
 
 
 def test_skipped_hosts_keep_what_the_snapshot_may_lack(form_on_machines, world, remove):
