@@ -185,6 +185,12 @@ def _request_again(actor: Actor, kind: OperationKind, old: Operation) -> Operati
                 "“Edit and try again” fills in the rest."
             ),
         )
+    if old.request.get("has_root_password"):
+        raise ConflictError(
+            say("The root password was deleted when the import was rolled back."),
+            code="authentication_not_imported",
+            advice=say("Import the file again."),
+        )
     if "clone" in old.request:
         return retry_clone(actor, old)
     if kind == OperationKind.CREATE:

@@ -1,6 +1,6 @@
 """Snapshot admin: view, pin, verify, download and delete snapshots."""
 
-from django.contrib import admin
+from django.contrib import admin, messages
 from django.contrib.admin.views.main import ChangeList
 from django.db.models import QuerySet
 from django.http import HttpRequest
@@ -17,6 +17,7 @@ from clusters.admin.columns import column
 from clusters.admin.readonly import ReadOnlyAdmin, format_json, format_time
 from clusters.core.backups.manifest import Manifest, describe_agreement, reason_label
 from clusters.models import Snapshot
+from clusters.queries.backups.destinations import deletion_warnings
 from clusters.queries.backups.snapshots import snapshot_rows
 from clusters.queries.texts import translate
 
@@ -96,6 +97,10 @@ class SnapshotAdmin(ReadOnlyAdmin):
 
     @row_action(_("Delete with their files"), permission="keep")
     def remove(self, request: HttpRequest, row: Snapshot) -> str:
+        if deletion_warnings(row.pk):
+            url = reverse("snapshot_delete", args=[row.pk])
+            link = format_html('<a href="{}">{}</a>', url, gettext("Delete…"))
+            messages.warning(request, format_html("“{}”: {}", row, link))
         return gettext("%s was deleted.") % actions.delete_snapshot(
             get_actor(request), row.pk
         )

@@ -144,7 +144,12 @@ def create_on(api: ApiClient, host: Json, home: Home) -> None:
     """
     newest = version_to_download(host)
     if not newest:
-        create_cluster(api, host, host["default_version"])
+        version = host["default_version"]
+        is_unsafe = host["kind"] == "process" and list_data_loss_bugs(version)
+        if is_unsafe and etcd_build.build_once(home):
+            wait_for_built_etcd(api, home)
+            version = etcd_build.VERSION
+        create_cluster(api, host, version)
         return
     installed = safest_installed(host)
     try:

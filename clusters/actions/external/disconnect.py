@@ -1,6 +1,7 @@
 """Disconnect an external cluster: the panel forgets it, and it keeps running."""
 
 from collections.abc import Sequence
+from typing import Any
 
 from clusters.actions.external.migrated_source import warn_of_uncopied_writes
 from clusters.actions.lookup import find_cluster, require_generation
@@ -14,6 +15,7 @@ from clusters.actions.submission import (
     run_idempotent,
 )
 from clusters.core.errors import Problem, SpecError
+from clusters.core.migration.rules import UNCOPIED, USERS_UNCOPIED
 from clusters.core.spec import SafetySnapshot
 from clusters.core.text import say
 from clusters.models import ClusterMigration, ExternalCluster, Operation
@@ -50,7 +52,9 @@ def disconnect_cluster(
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
     kind = OperationKind.DISCONNECT
     snapshot_option = {"copies_first": SafetySnapshot.TRY.value} if snapshot else {}
-    request = {"name": name, **snapshot_option}
+    request: dict[str, Any] = {"name": name, **snapshot_option}
+    if accepted := [code for code in (UNCOPIED, USERS_UNCOPIED) if code in accept]:
+        request["accept"] = accepted  # for a retry
 
     def submit() -> Operation:
         cluster = find_cluster(name)

@@ -52,7 +52,8 @@ class CheckedImportAnswer(ImportAnswer):
     request = DictField(
         child=JSONField(),
         allow_null=True,
-        help_text="The body of an equivalent create request.",
+        help_text="The body of an equivalent create request. There is none for a file "
+        "that turns authentication on.",
     )
     plan = PlanAnswer(allow_null=True)
     check = CharField(

@@ -148,7 +148,9 @@ class Import(ApiView):
         return {
             **serialize(ImportAnswer, view),
             "problems": group_by_field(problems),
-            "request": cluster_request and create_body(cluster_request),
+            "request": create_body(cluster_request)
+            if cluster_request and not cluster_request.wants_auth
+            else None,
             "plan": preview and serialize(PlanAnswer, preview),
             "check": preview and self._start_check(preview),
         }

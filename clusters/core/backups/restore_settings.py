@@ -6,6 +6,7 @@ from typing import Any, Self
 
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import Problem, SpecError
+from clusters.core.etcd.default_options import NARROW_CORS
 from clusters.core.etcd.images import image_version
 from clusters.core.etcd.options import ALL_OPTIONS, OPTIONS, option_problems
 from clusters.core.etcd.other_flags import REFUSED
@@ -63,6 +64,7 @@ class RestoreSettings:
             raise SpecError(tuple(option_problems(unknown, None)))
         version = self.version or request.version
         tls = (request.tls or self.new_cas) if self.tls is None else self.tls
+        inherited = request.options if tls else {**NARROW_CORS, **request.options}
         return replace(
             request,
             version=version,
@@ -72,7 +74,7 @@ class RestoreSettings:
             client_ports=tuple(self.client_ports),
             peer_ports=tuple(self.peer_ports),
             bind_address=self.bind_address.strip() or request.bind_address,
-            options=apply_option_changes(request.options, options),
+            options=apply_option_changes(inherited, options),
             tls=tls,
             keeps_cas=request.keeps_cas and not self.new_cas,
         )

@@ -79,7 +79,8 @@ def _read_service(
         return RootPassword(obstacle=text, key=f"{_KEY}_FILE")
     if not settings.root_password:
         # Bitnami's image does not start unless it has one of these two variables.
-        is_open = "ALLOW_NONE_AUTHENTICATION" in settings.other_variables
+        allowed = settings.other_variables.get("ALLOW_NONE_AUTHENTICATION", "")
+        is_open = allowed.lower() in {"yes", "true", "1"}
         if vendor == ImageVendor.BITNAMI and body.get("env_file") and not is_open:
             text = say("The password may be in this file, which was not supplied.")
             return RootPassword(obstacle=text, key="env_file")

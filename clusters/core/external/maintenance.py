@@ -65,7 +65,7 @@ def maintenance_problems(
             code = UNSAFE_DEFRAGMENTATION
             yield Problem(field="members", code=code, text=risk, can_accept=True)
         if evidence.has_kubernetes and kind in _COMPACTS:
-            # Programs of earlier releases compact such a cluster without accepting it.
+            # The compaction key alone does not prove that Kubernetes still uses it.
             yield kubernetes_warning(is_advisory=evidence.has_only_compaction_key)
 
 

@@ -24,6 +24,8 @@ from clusters.engine.snapshot_catalog.previous_panel import (
 )
 from clusters.engine.snapshot_catalog.retention import (
     apply_retention,
+    evict,
+    list_expiring_final,
     spare_newest_data,
 )
 from clusters.engine.snapshot_catalog.stale_schedules import (
@@ -91,6 +93,17 @@ class SnapshotCatalog:
         for key in rows.order_by("taken_at").values_list("key", flat=True):
             if free < needed and spare_newest_data({key}):
                 rows.filter(key=key).update(deleted_at=timezone.now(), is_settled=False)
+                self._apply_pending_changes()
+                free = self.folder.free()
+        return free
+
+    def make_room_for_backup(self, needed: int) -> int:
+        """Do as `make_room`, then give up deleted clusters' default final snapshots."""
+        free = self.make_room(needed)
+        for key in list_expiring_final() if free < needed else ():
+            if free < needed and key not in get_keys_in_use():
+                log.warning("Removing the final snapshot %s: the disk is full", key)
+                evict(key)
                 self._apply_pending_changes()
                 free = self.folder.free()
         return free
@@ -229,7 +242,7 @@ class SnapshotCatalog:
             return
         self._apply_pending_changes()  # frees a full disk before anything is written
         if self.folder.root.is_dir():
-            self.make_room(DISK_NEEDED)  # for the change logs
+            self.make_room_for_backup(DISK_NEEDED)  # for the change logs
         self._read_protections()
         undecided = find_unlisted_copies()  # before a listing can change the schedules
         mark_stale_schedules(self.folder.root)

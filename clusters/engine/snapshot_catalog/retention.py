@@ -107,6 +107,19 @@ def _select_final(keys: set[str]) -> set[str]:
     return {key for key, cluster in owners.items() if cluster in deleted}
 
 
+def list_expiring_final() -> list[str]:
+    """Return the final snapshots on this disk that nobody asked for, oldest first."""
+    rows = Snapshot.objects.here().filter(pinned=False, deleted_at=None)
+    rows = rows.filter(manifest__has_key="expires_at").order_by("taken_at")
+    keys = list(rows.values_list("key", flat=True))
+    return sorted(_select_final(set(keys)), key=keys.index)
+
+
+def evict(key: str) -> None:
+    """Mark a snapshot's local file for removal. Without a copy, it is deleted."""
+    _remove(set(), {key})
+
+
 def _select_over_cap(
     clusters: SnapshotsByCluster,
     room: int,

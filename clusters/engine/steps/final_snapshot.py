@@ -38,7 +38,7 @@ class TakeSafetySnapshot(TakeSnapshot):
 
     def observe(self, job: Job) -> SnapshotState:
         observed = super().observe(job)
-        return without_other_data(job, observed) if _is_delete(job) else observed
+        return without_other_data(job, observed) if is_delete(job) else observed
 
     def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
         attempts = _find_earlier_deletes(job)
@@ -81,7 +81,7 @@ class TakeSafetySnapshot(TakeSnapshot):
             job.scratch[_REUSED] = earlier.key
 
 
-def _is_delete(job: Job) -> bool:
+def is_delete(job: Job) -> bool:
     return Operation.objects.filter(
         pk=job.operation, kind=OperationKind.DELETE
     ).exists()
@@ -153,7 +153,7 @@ def _has_all_data(earlier: Manifest, observed: SnapshotState) -> bool:
 def _reads_volumes(
     job: Job, observed: SnapshotState, attempts: list[Operation]
 ) -> bool:
-    if observed.taken or observed.source or not _is_delete(job):
+    if observed.taken or observed.source or not is_delete(job):
         return False
     if job.spec.is_stopped:
         return _find_snapshot(attempts) is not None

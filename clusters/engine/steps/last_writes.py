@@ -17,8 +17,9 @@ from clusters.core.text import NOTHING, Text, say
 from clusters.engine.backups.offline_snapshots import NOTHING_LEFT, save_most_advanced
 from clusters.engine.job import Job
 from clusters.engine.steps import stop_snapshots
+from clusters.engine.steps.final_snapshot import is_delete
 from clusters.engine.steps.snapshots import find_room_failure, with_step_tag
-from clusters.models import Operation, StepRecord
+from clusters.models import StepRecord
 from clusters.models.operation import OperationKind
 
 _GAP = "gap"
@@ -29,7 +30,7 @@ class SaveLastWrites(stop_snapshots.SaveAfterStop):
     """In a delete, fail unless a snapshot has all the data that will be erased."""
 
     def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
-        if not _is_delete(job):
+        if not is_delete(job):
             return super().evaluate(job, observed)
         if not _find_first_key(job):
             return Done(message=say("not needed: the cluster never formed"))
@@ -41,7 +42,7 @@ class SaveLastWrites(stop_snapshots.SaveAfterStop):
         return outcome
 
     def apply(self, job: Job, observed: Manifest | None) -> None:
-        if not _is_delete(job):
+        if not is_delete(job):
             super().apply(job, observed)
             return
         try:
@@ -56,11 +57,6 @@ class SaveLastWrites(stop_snapshots.SaveAfterStop):
         if gap:
             job.scratch[_GAP] = json.dumps(gap.as_json())
         job.scratch["key"] = saved.key
-
-
-def _is_delete(job: Job) -> bool:
-    rows = Operation.objects.filter(pk=job.operation, kind=OperationKind.DELETE)
-    return rows.exists()
 
 
 def _find_first_key(job: Job) -> str:

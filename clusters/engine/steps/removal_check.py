@@ -6,7 +6,11 @@ from dataclasses import replace
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.provisioning import dependents
-from clusters.core.provisioning.dependents import CONTAINERS_ATTACHED, Dependent
+from clusters.core.provisioning.dependents import (
+    CONTAINERS_ATTACHED,
+    DATA_USED_ELSEWHERE,
+    Dependent,
+)
 from clusters.core.text import NOTHING, join_sentences, say
 from clusters.engine.hosts.dependents import find_dependents, list_removed_volumes
 from clusters.engine.job import Job
@@ -43,6 +47,14 @@ class CheckRemoval(StepHandler):
         usage = say("Nothing else uses its data.")
         if any(one.volume for one in observed):
             usage = dependents.describe_data_in_use(observed)
+            if DATA_USED_ELSEWHERE not in job.accepted:
+                advice = say(
+                    "Stop what uses it. To erase it anyway, request the delete again "
+                    "and accept this (etcdpanel cluster delete {name} --accept "
+                    "data_used_elsewhere).",
+                    name=name,
+                )
+                return Failed(code=DATA_USED_ELSEWHERE, why=usage, advice=advice)
         return Done(message=join_sentences(usage, note))
 
 

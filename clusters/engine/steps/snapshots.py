@@ -111,11 +111,13 @@ class TakeSnapshot(StepHandler):
             has_new_raft_log = bool(reached.find_low_index(reports.values(), revision))
         source = choose_snapshot_source(job.spec, reports, _get_failed_sources(job))
         size = reports[source.name].db_size if source else 0
+        is_backup = _reason(job) == SnapshotReason.SCHEDULED
+        make_room = catalog.make_room_for_backup if is_backup else catalog.make_room
         return SnapshotState(
             taken=None,
             reports=reports,
             source=source,
-            free=catalog.make_room(size + DISK_NEEDED),
+            free=make_room(size + DISK_NEEDED),
             capacity=catalog.available_bytes(job.spec.name, _reason(job)),
             recorder=recorder,
             seen=seen,

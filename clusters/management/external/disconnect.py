@@ -1,6 +1,7 @@
 """Base class for the commands that can disconnect an external cluster."""
 
 from argparse import Namespace
+from functools import partial
 
 from django.utils.translation import gettext as _
 
@@ -8,7 +9,7 @@ from clusters import queries
 from clusters.actions.external.disconnect import disconnect_cluster
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
-from clusters.management.prompts import read_confirmation
+from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.queries import OperationProgress
 
 
@@ -28,12 +29,19 @@ class DisconnectCommand(OperationStartCommand):
                 message = _("%s keeps running: another panel manages it.")
             self.print_line(message % removal.name)
         question = _("Type %s to disconnect it: ")
-        operation = disconnect_cluster(
+        disconnect = partial(
+            disconnect_cluster,
             self.actor,
             args.name,
             confirm=read_confirmation(self, args, removal.name, question),
             generation=removal.generation,
             snapshot=bool(args.snapshot),
+        )
+        operation = with_accepted_warnings(
+            self,
+            args,
+            lambda codes: disconnect(accept=codes),
+            _("Do it anyway? [y/N] "),
         )
         return self.report_operation(args, operation)
 

@@ -6,7 +6,7 @@ from clusters.core.backups.choice import NEWEST, Wanted, list_newest
 from clusters.core.backups.manifest import Manifest, get_snapshot_id
 from clusters.core.backups.retention import is_sharp_drop
 from clusters.core.clock import format_time
-from clusters.core.errors import Problem, advisory_problem
+from clusters.core.errors import Problem, advisory_problem, warning_problem
 from clusters.core.migration.rules import application_problems
 from clusters.core.text import NOTHING, say, say_count
 from clusters.models import CheckupEvidence, Cluster, Snapshot
@@ -58,15 +58,15 @@ def newer_data_warnings(row: Snapshot) -> Iterator[Problem]:
                 what=what,
                 keys=f"{keys:,}",
             )
-        yield advisory_problem("accept", NEWER_DATA, text)
+        # Whoever names the newest snapshot may well mean the newest data.
+        is_newest = source.key == row.key
+        problem = warning_problem if is_newest else advisory_problem
+        yield problem("accept", NEWER_DATA, text)
         return
 
 
 def left_behind_warnings(row: Snapshot) -> Iterator[Problem]:
-    """Yield a note for a restore as a new cluster, if the old one is still connected.
-
-    No interface asks to accept it: a copy of a serving cluster has many uses.
-    """
+    """Yield a note for a restore as a new cluster, if the old one is connected."""
     source = Cluster.objects.filter(name=row.cluster_name).first()
     if not source or source.is_managed or str(source.pk) != row.cluster_uuid:
         return

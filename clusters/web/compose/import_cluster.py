@@ -14,6 +14,7 @@ from django.views.decorators.http import require_http_methods, require_POST
 from clusters import actions, queries
 from clusters.core.compose.decoding import decode
 from clusters.core.compose.importer import SEVERAL_CLUSTERS
+from clusters.core.compose.settings import ROOT_PASSWORD
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
 from clusters.core.hosts.default_host import choose_default_host
 from clusters.queries.compose.import_preview import ImportView
@@ -52,8 +53,10 @@ class ImportProposal(BaseProposal):
 
     @property
     def _has_root_password(self) -> bool:
-        request = self.view.request if self.view else None
-        return bool(request and request.root_password)
+        if self.view and self.view.request:
+            return bool(self.view.request.root_password)
+        files = (self.form.data.get(name, "") for name in ("compose", "env_file"))
+        return any(ROOT_PASSWORD in text for text in files)
 
     @property
     def clears_env_file(self) -> bool:

@@ -455,7 +455,18 @@ def test_the_final_snapshot_is_live_if_a_foreign_unit_serves_the_data(
     monkeypatch.setattr(final_snapshot, "_runs_own_instance", lambda *_: False)
     monkeypatch.setattr(snapshots, "save_stopped_cluster", lambda *_: pytest.fail("no"))
 
-    assert remove(snapshot=True).final_snapshot
+    assert remove(snapshot=True, accept=["data_used_elsewhere"]).final_snapshot
+
+
+def test_a_unit_that_the_preview_missed_stops_the_delete(
+    cluster, world, remove, monkeypatch
+):
+    add_unit(monkeypatch, "etcd.service")
+    monkeypatch.setattr(dependents, "_read", lambda _rows: {})
+    before = world.things()
+
+    assert remove().code == "data_used_elsewhere"
+    assert world.things() == before
 
 
 @pytest.mark.usefixtures("live_reads")

@@ -119,6 +119,20 @@ def test_it_pushes_out_no_backup_at_the_cap(cluster, create, finish, remove, hom
     assert len(catalog.folder.keys()) == 4
 
 
+@pytest.mark.parametrize("snapshot", [None, True])
+def test_it_gives_way_to_backups_on_a_full_disk_unless_it_was_asked_for(
+    cluster, remove, monkeypatch, snapshot
+):
+    assert remove(snapshot=snapshot).final_snapshot
+    catalog = wiring.get_snapshot_catalog()
+    monkeypatch.setattr(type(catalog.folder), "free", lambda _self: 0)
+
+    catalog.make_room(1)
+    assert catalog.folder.keys()
+    catalog.make_room_for_backup(1)
+    assert bool(catalog.folder.keys()) == bool(snapshot)
+
+
 def test_a_full_cap_does_not_stop_it(cluster, remove, settings):
     settings.PANEL_SNAPSHOTS_GB = 0
 
