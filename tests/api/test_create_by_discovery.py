@@ -80,7 +80,7 @@ def test_dns_plan_lists_zone_records_and_addresses(api):
     assert len(set(addresses)) == 3
     assert found["meeting_place"] == "etcd.example"
     lines = "\n".join(found["zone_lines"])
-    assert "_etcd-server._tcp.etcd.example." in lines
+    assert "_etcd-server-ssl._tcp.etcd.example." in lines
     for address in addresses:
         assert address in lines
 
@@ -121,7 +121,7 @@ def test_invalid_discovery_setting_is_a_field_error(api, more, field, code):
 def test_unsupported_mode_is_rejected_with_the_matrix_reason(api):
     grid = api.found("/discovery/modes/")["results"]
     for cell in filter(lambda cell: cell["code"], grid):
-        wanted = {"bootstrap": cell["mode"], "version": cell["version"]}
+        wanted = {"bootstrap": cell["mode"], "version": cell["version"], "tls": False}
 
         response = api.post("/clusters/", BODY | wanted)
 

@@ -6,6 +6,7 @@ import zipfile
 
 import pytest
 
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.models import Cluster, Restriction, Snapshot
 from tests.support.etcd_files.samples import KEYS, REVISION, database, sample
 
@@ -79,5 +80,6 @@ def test_restore_as_new_accepts_version_size_ports_and_options(api, docker):
     assert api.post(path, {"in_place": True, **body}).json()["errors"].keys() == {*body}
     assert api.post(path, {"name": "back", **body}).status_code == 202
     spec = Cluster.objects.get().to_spec()
-    assert (spec.version, spec.options) == ("3.6.17", {"max_wals": 7})
+    options = COMPACTION | NARROW_CORS | {"max_wals": 7}
+    assert (spec.version, spec.options) == ("3.6.17", options)
     assert [(m.client_port, m.peer_port) for m in spec.members] == [(14001, 14002)]

@@ -32,10 +32,11 @@ def codes(response):
     }
 
 
-def test_a_request_without_tls_gets_none_and_a_note(api, host):
-    plan = post(api, "?dry_run=true").json()
+def test_a_request_that_declines_tls_gets_none_and_a_note(api, host):
+    plan = post(api, "?dry_run=true", tls=False).json()
     assert (plan["tls"], plan["tls_note"][:6]) == (False, "No TLS")
-    assert post(api).status_code == 202
+    assert plan["reachability"].startswith("Any program or web page on")
+    assert post(api, tls=False).status_code == 202
     cluster = api.found("/clusters/a/")
     assert (cluster["tls"], cluster["tls_state"]) == (False, "off")
     assert "tls" not in Operation.objects.get().request
@@ -85,7 +86,7 @@ def test_a_rolled_back_create_is_retried_with_tls_unless_it_needs_a_key(api, hos
 
 def test_keys_are_exported_only_on_request_and_never_to_viewers(api, host, user):
     post(api, tls=True)
-    post(api, name="plain")
+    post(api, name="plain", tls=False)
     for form in ("compose", "commands", "systemd"):
         path = f"/clusters/a/export/?format={form}"
         files = api.get(path, Accept="application/json").json()["files"].values()

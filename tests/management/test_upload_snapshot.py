@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.models import Cluster, Snapshot
 from tests.support.etcd_files.samples import KEYS, REVISION, database, sample
 
@@ -57,7 +58,8 @@ def test_restore_as_new_accepts_version_size_ports_and_options(
     assert (refused.code, "new cluster only" in refused.err) == (2, True)
     assert manage("restore_cluster", "shop", "--as", "back", *flags).code == 0
     spec = Cluster.objects.get().to_spec()
-    assert (spec.version, spec.options) == ("3.6.17", {"max_wals": 7})
+    options = COMPACTION | NARROW_CORS | {"max_wals": 7}
+    assert (spec.version, spec.options) == ("3.6.17", options)
     assert [(m.client_port, m.peer_port) for m in spec.members] == [(14001, 14002)]
 
 

@@ -43,7 +43,7 @@ def shop(docker):
 
 def test_each_interface_creates_the_same_cluster(visitor, api, manage, docker):
     body = {"version": "3.6", "cpus": "500m", "size": 1}
-    visitor.post("/clusters/new/", body | FIELDS, name="form")
+    visitor.post("/clusters/new/", body | FIELDS, name="form", tls="on")
     api.post("/clusters/", body | {"name": "rest", "options": TYPED})
     options = (f"--option={pair}" for pair in PAIRS)
     manage("create_cluster", "shell", "--version=3.6", "--cpus=500m", *options)
@@ -164,23 +164,19 @@ def test_accepting_a_warning_does_not_skip_the_version_checks(manage, docker):
     assert "Request a downgrade" in result.err
 
 
-def test_only_the_form_preselects_auto_compaction(visitor, api, manage, docker):
+def test_a_cluster_that_declines_auto_compaction_says_so(visitor, api, docker):
     retention = "options.auto_compaction_retention"
     visitor.create(name="form")
-    api.post("/clusters/", {"name": "rest"})
-    manage("create_cluster", "shell")
-    assert dict(Cluster.objects.values_list("name", "options")) == {
-        "form": {"auto_compaction_mode": "periodic", "auto_compaction_retention": "1h"},
-        "rest": {},
-        "shell": {},
-    }
+    api.post(
+        "/clusters/", {"name": "rest", "options": {"auto_compaction_retention": 0}}
+    )
     assert "Auto-compaction is off" in visitor.get("/clusters/rest/").text
     assert "Auto-compaction is off" not in visitor.get("/clusters/form/").text
     assert api.found("/clusters/rest/space/")["compaction_note"]
     earlier = Operation.objects.get(cluster_name="rest").pk
     for page in (
-        visitor.create(name="Bad Name", **{retention: ""}),
+        visitor.create(name="Bad Name", **{retention: "0"}),
         visitor.get("/clusters/new/", **{"from": earlier}),
     ):
-        assert page.answers[retention] == [""]
+        assert page.answers[retention] == ["0"]
         assert "no auto-compaction" in page.text

@@ -124,6 +124,8 @@ def _adapt_items(
     for code, one in items.items():
         if code in _ABOUT_THE_RELEASE and one.severity == Severity.WARNING:
             yield replace(one, severity=Severity.INFO)
+        elif code == ItemCode.NO_AUTHENTICATION and one.severity == Severity.INFO:
+            continue  # plain loopback is etcd's default, and explains no symptom
         elif code != ItemCode.EVEN_SIZE:
             yield from () if code in _ABOUT_THE_PANEL else (one,)
         elif any(member.is_learner for member in seen.health.members):

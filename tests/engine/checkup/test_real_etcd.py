@@ -81,6 +81,7 @@ def test_managed_cluster_is_fixed_by_the_proposed_actions(process_host, finish):
     assert finish(actions.create_cluster(ACTOR, request)).state == "succeeded"
     fresh = report_when("shop", lambda r: codes(r.unchecked) == {"backup_problem"})
     assert [(i.code, i.severity) for i in fresh.items] == [
+        ("no_authentication", "info"),
         ("no_offsite_backup", "info"),
         ("no_panel_archive", "info"),
     ]
@@ -104,7 +105,7 @@ def test_managed_cluster_is_fixed_by_the_proposed_actions(process_host, finish):
         etcd.put("other", "releases the compacted pages")
     report_when("shop", has("fragmentation"))
     run("defragment")
-    remaining = {"no_offsite_backup", "no_panel_archive"}
+    remaining = {"no_authentication", "no_offsite_backup", "no_panel_archive"}
     report_when("shop", lambda report: codes(report.items) == remaining)
 
 

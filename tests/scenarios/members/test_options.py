@@ -4,6 +4,7 @@ import psutil
 import pytest
 
 from clusters.core.etcd.cipher_suites import REQUIRED
+from clusters.core.etcd.default_options import COMPACTION
 from tests.scenarios.changes import submit_and_wait
 from tests.scenarios.discovery_setup import version
 
@@ -51,4 +52,4 @@ def test_upgrade_renames_the_flags_of_all_typed_options(discovery_panel, host, n
     assert not any(flag.startswith("--experimental") for flag in flags)
     driven.started(name)
     cluster = driven.get(path)
-    assert (cluster["options"], cluster["drift"]) == (OPTIONS, [])
+    assert (cluster["options"], cluster["drift"]) == (COMPACTION | OPTIONS, [])

@@ -5,6 +5,7 @@ import io
 import pytest
 from django.test import Client
 
+from clusters.core.etcd.default_options import COMPACTION, NARROW_CORS
 from clusters.models import Cluster, Operation, Restriction, Snapshot
 from tests.support.backups.stored_snapshots import store_snapshot
 from tests.support.builders import cluster_row
@@ -119,7 +120,8 @@ def test_the_restore_form_raises_a_small_quota_visibly(visitor, docker):
     refused = visitor.post(path, way="new", name="shop", **{quota: ""})
     assert "fills the quota" in refused.notes(quota)
     visitor.post(path, way="new", name="shop", **{quota: shown})
-    assert Operation.objects.get().cluster.options == {"quota_backend_bytes": 4 << 30}
+    options = COMPACTION | NARROW_CORS | {"quota_backend_bytes": 4 << 30}
+    assert Operation.objects.get().cluster.options == options
 
 
 def test_an_error_in_the_restore_form_keeps_every_choice(visitor, docker):

@@ -141,6 +141,15 @@ def test_the_source_s_cors_and_thresholds_replace_the_defaults(row):
     ]
 
 
+@pytest.mark.parametrize("retention", ["", "0", "7h"])
+def test_a_target_gets_the_defaults_where_its_source_shows_no_setting(row, retention):
+    store_evidence(row.source, flags={"auto-compaction-retention": retention})
+    request = target_request(row.source, "new")
+    own = {"auto_compaction_retention": retention} if retention else COMPACTION
+    assert request.options.items() >= (own | NARROW_CORS).items()
+    assert (request.tls, request.auto_defragment, request.accept) == (False, True, ())
+
+
 def test_a_chosen_target_shows_what_clients_need(visitor, target):
     store_source(scheme="https")
     page = visitor.get(PAGE, to="shop")
