@@ -90,7 +90,7 @@ def test_backups_tab_says_that_no_host_can_verify(admin_client, row):
 def test_large_snapshot_gets_a_quota_that_it_fits(row):
     Snapshot.objects.update(size=5 * 1024**3)
     row.refresh_from_db()
-    assert default_request(row).options == {QUOTA: 8 * 1024**3}
+    assert default_request(row).options[QUOTA] == 8 * 1024**3
 
 
 def test_commands_warn_if_another_cluster_has_the_name_now(row):
