@@ -47,10 +47,6 @@ class Outcome:
     def succeeded(self) -> bool:
         return self.state == "succeeded"
 
-    @property
-    def advisory(self) -> list[str]:
-        return [warning["code"] for warning in self.answer.get("warnings", ())]
-
     def has_code(self, *codes: str) -> bool:
         """Return whether it did not succeed, for one of these reasons."""
         problems = _list_problems(self.answer) if self.state == "refused" else []

@@ -140,6 +140,8 @@ def find_highest_revision(old: Job, source: Manifest | None) -> int:
     """
     cluster = Cluster.objects.get(name=old.spec.name)
     names = _related_names(cluster, source)
+    if source is not None and not old.formed:
+        names |= _find_migration_targets(source)
     # The source of a new cluster may still serve, far above its snapshots.
     observed = Observation.objects.filter(
         cluster__name__in={cluster.name} if old.formed else names
@@ -211,6 +213,15 @@ def _related_names(cluster: Cluster, source: Manifest | None) -> set[str]:
     )
     names = copies.values_list("cluster_name", flat=True)
     return {cluster.name, source.cluster, *names}
+
+
+def _find_migration_targets(source: Manifest) -> set[str]:
+    """Return the clusters that a cut-over gave the data and clients of its cluster."""
+    commits = StepRecord.objects.filter(
+        kind=StepKind.COMMIT_DATA,
+        result__snapshot__startswith=f"{source.cluster_uuid}/",
+    )
+    return set(commits.values_list("operation__cluster_name", flat=True))
 
 
 def build_commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:

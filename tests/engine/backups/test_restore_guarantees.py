@@ -11,6 +11,7 @@ from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import BackendError, ConflictError, SpecError
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.plan import StepKind
 from clusters.core.text import quote
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
@@ -91,6 +92,20 @@ def test_a_copy_continues_above_a_revision_that_no_snapshot_has(taken, succeed, 
     rows.update(facts=rows.get().facts | reached.as_facts())
     succeed(actions.restore_as_new(ACTOR, taken.pk, "copy"))
     assert bumps == [6 * MARGIN] * 3
+
+
+def test_a_copy_continues_above_the_target_of_its_sources_migration(
+    taken, succeed, bumps
+):
+    cut_over = Operation.objects.create(
+        cluster_name="target", kind="restore", state="succeeded"
+    )
+    result = {"snapshot": taken.key, "highest_revision": taken.revision + MARGIN}
+    cut_over.steps.create(
+        seq=1, kind=StepKind.COMMIT_DATA, state="succeeded", result=result
+    )
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "copy"))
+    assert bumps == [2 * MARGIN] * 3
 
 
 def test_each_successor_of_a_deleted_cluster_continues_above_the_last(
@@ -371,10 +386,9 @@ def test_recovery_skips_a_damaged_snapshot_and_reconfirms(
     else:
         assert finish(actions.verify_snapshot(ACTOR, newer.pk)).state == "failed"
     assert queries.preview_recovery("a").snapshot.id == str(taken.pk)
+    accept = ["from_snapshot", "newer_data_unreadable"]
     with pytest.raises(ConflictError, match="has changed"):
-        actions.recover_cluster(
-            ACTOR, "a", confirm="a", accept=["from_snapshot"], shown=shown
-        )
+        actions.recover_cluster(ACTOR, "a", confirm="a", accept=accept, shown=shown)
 
 
 @pytest.mark.parametrize(

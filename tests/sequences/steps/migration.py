@@ -177,9 +177,12 @@ def accept_reset(world: World, _: str) -> None:
 
 def disconnect_source(world: World, _: str) -> None:
     source, migration = world.source, world.migration
-    world.expect(world.request("DELETE", _path(world, f"?confirm={source.name}")))
+    path = _path(world, f"?confirm={source.name}")
+    outcome = world.request("DELETE", path)
+    if accept := ",".join(_require_warning(world, outcome)):
+        outcome = world.request("DELETE", f"{path}&accept={accept}")
+    world.expect(outcome)
     source.is_connected = source.has_unaccepted_reset = False
-    _require_warning(world)
     if migration and not migration.is_switched:
         # Nothing reads the source while its cut-over is undone.
         migration.is_source_reset = False
@@ -187,9 +190,11 @@ def disconnect_source(world: World, _: str) -> None:
 
 
 def end_migration(world: World, _: str) -> None:
-    world.outcome = world.rest.run_command("end-migration", world.name)
+    command = ("end-migration", world.name)
+    world.outcome = world.rest.run_command(*command)
+    if flags := [f"--accept={code}" for code in _require_warning(world, world.outcome)]:
+        world.outcome = world.rest.run_command(*command, *flags)
     world.outcome.require_success()
-    _require_warning(world)
     world.migration = None
 
 
@@ -282,10 +287,12 @@ def _require_source_refused(world: World) -> None:
         _request_cut_over(world).require_code("source_reset")
 
 
-def _require_warning(world: World) -> None:
+def _require_warning(world: World, outcome: Outcome) -> tuple[str, ...]:
+    """Return the codes to accept; it must be refused if the target lacks writes."""
     lacking = is_switched(world) and world.migration.find_lacking(world.read_values())
-    if lacking and "late_writes_uncopied" not in world.outcome.advisory:
+    if lacking and "late_writes_uncopied" not in outcome.warnings:
         raise SequenceError(f"no warning that the target lacks {sorted(lacking)}")
+    return outcome.warnings
 
 
 def _write_target(world: World, key: str) -> None:
