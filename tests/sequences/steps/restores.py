@@ -114,12 +114,17 @@ def delete_and_restore_by_name(world: World, how: str) -> None:
     world.expect(world.request("DELETE", path))
     if how == "unsaved":
         delete_live_snapshots(world)
-    find_named(world)
     (source, origin), name = read_newest_of_deleted(world), next(world.names)
+    reference = world.name
+    if find_named(world) is None:
+        # After a cut-over, the newest data has the settings of the migration's source.
+        # Go back to the replaced data instead.
+        source = _read(world, world.undo.row)
+        reference = origin = source.row["id"]
     flags = [f"--accept={code}" for code in ("size_even", *world.host.warnings)]
     flags += [] if world.host.can_raise_revision else ["--keep-revision"]
     with world.writer.paused:
-        command = ("restore-cluster", world.name, "--as", name, *flags)
+        command = ("restore-cluster", reference, "--as", name, *flags)
         world.rest.run_command(*command).require_success()
         _continue_on(world, name, source)
         world.branch.origin = origin
