@@ -184,6 +184,7 @@ class OperationStartCommand(PanelCommand):
                     "The safety snapshot was not taken, so the cluster was not changed."
                 )
             )
+        if progress.can_skip_snapshot:
             retry = self.command_line("retry_operation", progress.id, "--no-snapshot")
             write(_("To continue without a snapshot: %s") % retry)
 

@@ -350,7 +350,7 @@ class PanelMachine(RuleBasedStateMachine):
         """Assert that every cluster can be deleted, leaving nothing behind."""
         stores_last = Cluster.objects.order_by("serves", "name")
         for name in stores_last.values_list("name", flat=True):
-            actions.delete_cluster(ACTOR, name, confirm=name)
+            actions.delete_cluster(ACTOR, name, confirm=name, snapshot=False)
             self.run_until_idle()
             assert (newest(name).kind, newest(name).state) == ("delete", "succeeded")
         assert self.world.things() == {"instances": [], "volumes": [], "networks": []}

@@ -82,7 +82,7 @@ def vault(add, taken):
 @pytest.fixture
 def delete(finish):
     def delete_cluster(name):
-        done = finish(actions.delete_cluster(ACTOR, name, confirm=name))
+        done = finish(actions.delete_cluster(ACTOR, name, confirm=name, snapshot=False))
         assert done.state == "succeeded"
 
     return delete_cluster

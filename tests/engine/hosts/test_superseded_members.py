@@ -124,7 +124,9 @@ def _abandoned(cluster, world, finish, monkeypatch):
     """Delete the cluster while its host is unreachable."""
     monkeypatch.setattr("clusters.engine.steps.lost_hosts.HOST_WAIT_SECONDS", 0.0)
     make_unreachable(world)
-    operation = actions.delete_cluster(ACTOR, "a", confirm="a", skip_unreachable=True)
+    operation = actions.delete_cluster(
+        ACTOR, "a", confirm="a", snapshot=False, skip_unreachable=True
+    )
     assert finish(operation).state == "succeeded"
 
 

@@ -82,7 +82,7 @@ def test_delete_during_a_failing_create_overrides_keep(
 
     def settle_late(*args, **how):
         if not Operation.objects.get(pk=operation.pk).cancel_requested_at:
-            actions.delete_cluster(ACTOR, "a", confirm="a")
+            actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=False)
         return settle(*args, **how)
 
     monkeypatch.setattr(transitions, "apply_next_move", settle_late)

@@ -108,11 +108,11 @@ def test_an_attached_container_is_named_and_detached_with_consent(
     assert world.things() == NOTHING_LEFT | {"instances": ["app"]}
 
 
-def test_a_stopped_container_is_named(cluster, world, remove, live_reads):
+def test_a_stopped_container_that_was_not_previewed_is_named(cluster, world, remove):
     world.add_instance("app", "a-net")
     world.crash("app")
 
-    done = remove(accept=CONSENT)
+    done = remove()
 
     assert done.state == "succeeded"
     assert "until they are detached from it: app." in done.explanation

@@ -265,6 +265,17 @@ def test_a_failed_create_needs_none(host, world, create, finish, remove):
     assert world.things() == NOTHING_LEFT
 
 
+def test_a_create_whose_members_all_exited_is_deleted(
+    host, world, create, finish, remove
+):
+    for number in (1, 2, 3):
+        world.die_on_start(f"a-etcd{number}", ["panic: out of range"], times=99)
+    assert finish(create(keep_on_failure=True)).state != "succeeded"
+
+    assert remove().state == "succeeded"
+    assert world.things() == NOTHING_LEFT
+
+
 @pytest.mark.parametrize("first", [None, False])
 def test_a_repeated_request_gets_its_first_answer(cluster, finish, first):
     """Earlier releases stored the default as they now store a refusal."""

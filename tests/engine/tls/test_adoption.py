@@ -124,7 +124,11 @@ def test_a_cluster_with_unknown_cas_is_deleted_after_the_adoption(forget, finish
     actions.adopt_members(ACTOR, "a")
     assert observe_page().verdict.code == "ca_unknown"
 
-    done = finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+    assert (
+        "--no-snapshot"
+        in finish(actions.delete_cluster(ACTOR, "a", confirm="a")).advice
+    )
+    done = finish(actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=False))
 
     assert done.state == "succeeded"
     assert not wiring.driver_for(host).find_all(Installation.get_id())
