@@ -34,7 +34,7 @@ from clusters.queries.clusters.connection_examples import (
     require_location,
 )
 from clusters.queries.clusters.detail import cluster_page
-from clusters.queries.clusters.first_write import first_write_command
+from clusters.queries.first_write import first_write_command
 from clusters.queries.tls.client_certificates import IssuedCertificate, bundle_name
 
 

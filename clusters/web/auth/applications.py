@@ -31,7 +31,7 @@ from clusters.queries.authentication import is_auth_enabled
 from clusters.queries.clusters.client_bundle import client_bundle
 from clusters.queries.clusters.credential_examples import application_examples
 from clusters.queries.clusters.detail import cluster_page
-from clusters.queries.clusters.first_write import paste_blocks
+from clusters.queries.first_write import paste_blocks
 from clusters.queries.message_times import marking_times
 from clusters.queries.texts import translate
 from clusters.queries.tls.client_certificates import bundle_name
@@ -104,7 +104,7 @@ def _render_form(
     expected, has_tls = expect_not_enforced(name), issues_certificates(name)
     if is_renewal:
         expected = (*renewal_warnings(has_tls=has_tls), *expected)
-    context = refusal_context(error, expected) | {
+    context: dict[str, Any] = refusal_context(error, expected) | {
         "name": name,
         "entered": entered,
         "is_renewal": is_renewal,
