@@ -3,20 +3,16 @@
 from collections.abc import Collection, Iterable
 
 from clusters.actions.advisory_log import log_advisory
-from clusters.actions.submission import Actor
 from clusters.core.errors import Problem
 from clusters.queries.advisory import refuse_unaccepted
 
 
-def require_accepted(
-    actor: Actor, problems: Iterable[Problem], accept: Collection[str]
-) -> None:
-    """Raise SpecError for errors, and for warnings that the actor has yet to accept.
+def require_accepted(problems: Iterable[Problem], accept: Collection[str]) -> None:
+    """Raise SpecError for errors, and for warnings that are not accepted.
 
     Advisory warnings go to the caller's interface, and to the log of the operation that
     the action starts next.
     """
-    del actor
     found = tuple(problems)
     refuse_unaccepted(found, accept)
     log_advisory(found)

@@ -124,7 +124,7 @@ def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
         require_idle(name)
     if change.kind == ChangeKind.ENABLE:
         tls = TlsState.from_json(cluster.tls).mode
-        require_accepted(actor, [gateway_warning(name, tls)], change.accept)
+        require_accepted([gateway_warning(name, tls)], change.accept)
     state = _request_from_worker(actor, cluster, change, MAX_WAIT_SECONDS)
     report_advisory(access_warnings(change, known_clients(cluster), state))
     if change.kind in {ChangeKind.ENABLE, ChangeKind.DISABLE}:

@@ -111,7 +111,7 @@ def set_auto_defragmentation(
             cluster.to_spec(), is_advisory=moves_thresholds
         )
     ):
-        require_accepted(actor, warnings, accept)
+        require_accepted(warnings, accept)
         rule.accepts_unknown_disk = rule.DISK_UNKNOWN in accept
     with transaction.atomic():
         rule.save()

@@ -58,7 +58,7 @@ def drain_host(
         refresh_observation(cluster.name)
     for _ in range(_MAX_ATTEMPTS):
         plan = preview_drain(request)
-        require_accepted(actor, plan.problems, accept)
+        require_accepted(plan.problems, accept)
         require_previewed_plan(plan.fingerprint, previewed)
         try:
             with transaction.atomic():

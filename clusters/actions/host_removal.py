@@ -32,7 +32,7 @@ def remove_host(actor: Actor, name: str, *, accept: Sequence[str] = ()) -> None:
         if conflict := find_removal_conflict(host, accept):
             raise conflict
         if warning := find_removal_warning(host):
-            require_accepted(actor, [warning], accept)
+            require_accepted([warning], accept)
         names = {data.cluster for data in get_retained_data(host)}
         for cluster in Cluster.objects.filter(name__in=names).select_for_update():
             _forget_data(cluster, host)

@@ -131,7 +131,7 @@ def _start(
     row = check_source(source, name)
     request = build_clone_request(source, row, name, hosts, accept, settings)
     notes = tuple(clone_notes(source, row, settings))
-    require_accepted(actor, notes, accept)
+    require_accepted(notes, accept)
     add_details(clone=None, source=source.name)
     with transaction.atomic():
         operation = create_from_snapshot(actor, request, row)

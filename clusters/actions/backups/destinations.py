@@ -222,7 +222,7 @@ def remove_destination(
             authorize_key_approval(actor)
         is_at_risk = has_key(destination) and not is_confirmed
         warnings = removal_warnings(destination, loses_key=is_at_risk and may_delete)
-        require_accepted(actor, warnings, accept)
+        require_accepted(warnings, accept)
         is_lost = settle_keys(destination, is_at_risk=is_at_risk, may_delete=may_delete)
         if is_at_risk and not may_delete:
             report_advisory([kept_key_warning(destination)])

@@ -146,7 +146,7 @@ def restore_keys(
         problems.append(Problem(field="cluster_id", code="invalid", text=text))
     if not problems:
         problems += _find_kubernetes_warnings(cluster, row, selection, revision)
-    require_accepted(actor, (*problems, *_source_warnings(cluster, row)), accept)
+    require_accepted((*problems, *_source_warnings(cluster, row)), accept)
     request = {
         "name": name,
         "snapshot": row.key,

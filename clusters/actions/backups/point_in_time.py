@@ -56,7 +56,7 @@ def take_point_in_time_snapshot(
 
     def submit() -> Operation:
         point, warnings = choose_after_check(actor, target)
-        require_accepted(actor, as_advisory(warnings), ())  # it replaces no data
+        require_accepted(as_advisory(warnings), ())  # it replaces no data
         if shown not in {0, point.revision}:
             text = say("That time now has another revision. Review it, then confirm.")
             raise field_error("at", "source_changed", text)

@@ -71,7 +71,7 @@ def restore_point_in_place(
         choice, warnings = choose_after_check(actor, target)
         require_current_definition(cluster, kind)
         _, problems = read_point_in_place(actor, name, preview_point(choice, target))
-        require_accepted(actor, (*warnings, *problems), accept)
+        require_accepted((*warnings, *problems), accept)
         report_advisory([discarded_writes_warning(cluster, choice.revision)])
         params = build_restore_params(cluster) | _build_params(choice)
         return start_with_params(actor, kind, request, params)
@@ -105,7 +105,7 @@ def restore_point_as_new(
         point = _build_params(choice).get("point", {})
         chosen = as_new_warnings(row, preview_point(choice, target))
         found = (*warnings, *chosen, *successor_notes(row, name))
-        require_accepted(actor, found, accept)
+        require_accepted(found, accept)
         with transaction.atomic():
             operation = create_from_snapshot(actor, replace(request, point=point), row)
             operation.request_hash = hash_request(kind, asked)
@@ -133,7 +133,7 @@ def restore_point_keys(
     cluster = target.require_cluster()
     require_permitted(name, kind)
     problems = (*point_key_problems(selection), *revision_problems(revision, minimum=0))
-    require_accepted(actor, problems, accept)
+    require_accepted(problems, accept)
     request = {
         "name": name,
         "moment": asdict(moment),
@@ -145,7 +145,7 @@ def restore_point_keys(
     def submit() -> Operation:
         choice, warnings = choose_after_check(actor, target)
         unverified = unusable_problems(row) if (row := _find_source(choice)) else ()
-        require_accepted(actor, (*warnings, *unverified), accept)
+        require_accepted((*warnings, *unverified), accept)
         params = _build_params(choice) | {"cluster_id": cluster.etcd_id}
         if "point" in params:
             params |= choose_test_host(name, cluster, choice)

@@ -108,7 +108,7 @@ def restore_in_place(
         cluster = find_cluster(name)
         require_current_definition(cluster, OperationKind.RESTORE)
         problems = snapshot_in_place_problems(cluster, row, keys_now)
-        require_accepted(actor, problems, accept)
+        require_accepted(problems, accept)
         return start_with_params(
             actor, OperationKind.RESTORE, request, build_restore_params(cluster)
         )
@@ -152,7 +152,7 @@ def undo_restore(
                     "again."
                 ),
             )
-        require_accepted(actor, preview.problems, accept)
+        require_accepted(preview.problems, accept)
         key = (
             previous.snapshot.key
             if previous and previous.snapshot
@@ -198,7 +198,7 @@ def recover_cluster(  # noqa: PLR0913 (a released signature)
         require_confirmation(cluster.name, confirm)
         found = preview_listed_recovery(cluster.name, hosts, snapshot)
         require_current_definition(cluster, OperationKind.RECOVER)
-        require_accepted(actor, found.problems, accept)
+        require_accepted(found.problems, accept)
         if shown and not found.is_as_shown(shown, has_chosen_hosts=bool(hosts)):
             text = say("The remaining data of {name} has changed.", name=name)
             if found.is_as_shown(shown, has_chosen_hosts=True):
@@ -216,7 +216,7 @@ def recover_cluster(  # noqa: PLR0913 (a released signature)
         if store_members_of_split(name):
             cluster.refresh_from_db()
             found = preview_listed_recovery(name, hosts, snapshot)
-            require_accepted(actor, found.problems, accept)
+            require_accepted(found.problems, accept)
         # Clock skew on a new host must not block a recovery.
         accepted = [*request["accept"], "clock_differs"]
         params = {**build_restore_params(cluster), **found.request, "accept": accepted}
@@ -248,7 +248,7 @@ def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
     request = dict(old.request)
     if row := Snapshot.objects.filter(key=request.get("snapshot", "")).first():
         problems = tuple(in_place_problems(cluster, row, request.get("version", "")))
-        require_accepted(actor, problems, request["accept"])
+        require_accepted(problems, request["accept"])
     # Volumes that a member has run on are never overwritten.
     has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
     params = build_restore_params(cluster) if has_run else {}

@@ -46,7 +46,7 @@ def restore_as_new(
     row = get_snapshot(snapshot_id)
     request = build_restore_request(row, name, hosts, accept, settings)
     warnings = (*snapshot_warnings(row), *successor_notes(row))
-    require_accepted(actor, warnings, accept)
+    require_accepted(warnings, accept)
     return create_from_snapshot(actor, request, row)
 
 

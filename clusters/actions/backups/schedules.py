@@ -35,7 +35,7 @@ def change_schedule(
     """
     cluster = find_cluster(name)
     found = preview_schedule(name, changes)
-    require_accepted(actor, found.problems, accept)
+    require_accepted(found.problems, accept)
     rows, now = SnapshotSchedule.objects, timezone.now().timestamp()
     if found.hours is None:
         rows.filter(cluster=cluster).delete()

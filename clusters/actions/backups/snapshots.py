@@ -99,7 +99,7 @@ def delete_snapshot(
             advice=say("Wait for the operation to finish, or cancel it."),
         )
     warnings = deletion_warnings(snapshot_id)
-    require_accepted(actor, warnings, accept)
+    require_accepted(warnings, accept)
     with transaction.atomic():
         if warnings:
             SnapshotCopy.objects.filter(snapshot=snapshot_id).update(is_foreign=False)

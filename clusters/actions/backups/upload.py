@@ -84,7 +84,7 @@ class Upload:
             text = say("The data in this file is damaged. Upload another snapshot.")
             raise upload_error("snapshot_damaged", text) from error
         _require_known_version(found)
-        require_accepted(self._actor, self._incoming.warnings, accept)
+        require_accepted(self._incoming.warnings, accept)
         cluster_name = name or self._name or _name_from_filename(file)
         manifest = build_manifest(cluster_name, found, self._incoming)
         row = Snapshot.of(manifest.key, manifest)

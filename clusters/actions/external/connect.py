@@ -149,7 +149,7 @@ def _submit(
     try:
         with transaction.atomic():
             lock_tunnel_host(settings)
-            require_accepted(actor, _problems(name, settings), accept)
+            require_accepted(_problems(name, settings), accept)
             cluster = _save_cluster(actor, name, settings)
             operation = start_operation(actor, OperationKind.CONNECT, cluster, hashed)
             operation.request = recorded

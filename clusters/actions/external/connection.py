@@ -70,7 +70,7 @@ def change_connection(
     preview = preview_connection(settings, found, connected_as=name)
     if dry_run:
         return preview
-    require_accepted(actor, preview.warnings, (*change.accept, *cluster.accepted))
+    require_accepted(preview.warnings, (*change.accept, *cluster.accepted))
     with transaction.atomic():
         before = subjects.connection({"name": name})
         _save(cluster, settings, found)

@@ -39,7 +39,7 @@ def warn_of_uncopied_writes(actor: Actor, name: str, accept: Collection[str]) ->
         else:
             user_warnings = _list_user_warnings(row.source, row.target)
     warnings = uncopied_write_warnings(name, is_unread=is_unread)
-    require_accepted(actor, [*warnings, *user_warnings], accept)
+    require_accepted([*warnings, *user_warnings], accept)
 
 
 def _list_user_warnings(source: Cluster, target: Cluster) -> list[Problem]:

@@ -117,7 +117,7 @@ def import_keys(
     add_details(added=found.added, changed=found.changed, deleted=found.deleted)
 
     def submit() -> Operation:
-        require_accepted(actor, found.problems, accept)
+        require_accepted(found.problems, accept)
         running = get_active_operation(name)
         return start_preempting(actor, _KIND, cluster, request, running)
 

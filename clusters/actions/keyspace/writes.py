@@ -61,9 +61,7 @@ def put_key(
     if check_number(ttl, "ttl", high=MAX_TTL_SECONDS) and mod_revision:
         text = say("Only a new key can be given a TTL. An edit keeps the key's lease.")
         raise field_error("ttl", "invalid", text)
-    require_accepted(
-        actor, _syntax_warnings(cluster, parsed, value, mod_revision), accept
-    )
+    require_accepted(_syntax_warnings(cluster, parsed, value, mod_revision), accept)
     lease = {"ttl": ttl} if ttl else {}
     entry = _describe(actor, cluster, parsed, mod_revision)
     entry.new = {"size": len(value), **lease}

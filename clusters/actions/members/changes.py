@@ -78,9 +78,7 @@ def _replace(
         cluster.name, request["member"], request.get("host", "")
     )
     require_previewed_plan(found.fingerprint, previewed)
-    require_accepted(
-        actor, with_advice(cluster.name, found.problems), request["accept"]
-    )
+    require_accepted(with_advice(cluster.name, found.problems), request["accept"])
     running = get_active_operation(cluster.name)
     details = build_note_lines(found.impact)
     with transaction.atomic():
@@ -214,7 +212,7 @@ def _change(
         unconfirmed = _confirmation_problems(found, found.word if is_same else confirm)
         try:
             problems = with_advice(cluster.name, found.problems)
-            require_accepted(actor, problems, request["accept"])
+            require_accepted(problems, request["accept"])
         except SpecError as error:  # one refusal names all that the request lacks
             if unconfirmed and all(problem.can_accept for problem in error.problems):
                 raise _with_confirmation(error, found.word) from None

@@ -93,7 +93,7 @@ def take_over_cluster(
         text = say("Type {name} to confirm the takeover.", name=name[:60])
         raise refusal("not_confirmed", text, "confirm")
     found = survey_takeover(actor, name, panel=panel)
-    require_accepted(actor, found.problems, accept)
+    require_accepted(found.problems, accept)
     spec = found.definition.spec
     try:
         with transaction.atomic():

@@ -198,7 +198,7 @@ def _submit(actor: Actor, kind: OperationKind, request: Mapping[str, Any]) -> Op
     keys = _count_keys(actor, source, target) if is_cut_over else (None, None)
     problems = migration_problems(source, target, ports, keys)
     relevant = (one for one in problems if is_cut_over or not one.can_accept)
-    require_accepted(actor, relevant, request["accept"])
+    require_accepted(relevant, request["accept"])
     running = get_active_operation(source.name)
     if running is not None and not running.rules.is_read_only:
         require_idle(source.name)

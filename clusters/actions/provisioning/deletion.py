@@ -125,7 +125,7 @@ def _delete(
         raise concurrent_change_error(cluster.name)
     if cluster.is_store:
         require_store_unused(cluster.name)
-    require_accepted(actor, preview_delete_problems(actor, cluster.name), accept)
+    require_accepted(preview_delete_problems(actor, cluster.name), accept)
     running = get_active_operation(cluster.name)
     if running is not None and running.rules.creates_cluster:
         if request.get("copies_first"):  # members may already have accepted writes

@@ -97,7 +97,7 @@ def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operat
         raise
     _require_free_name(spec.name)
     advisory = (each for each in request_warnings(with_hosts) if each.is_advisory)
-    require_accepted(actor, advisory, request.accept)
+    require_accepted(advisory, request.accept)
     _require_previewed_plan(spec, previewed)
     ca = validate_supplied_ca(request.ca_certificate, request.ca_key, spec)
     cluster = _save_cluster(actor, spec, request)

@@ -217,7 +217,7 @@ def _start(
     actor: Actor, rollout: Rollout, plans: Sequence[ClusterPlan], accept: Sequence[str]
 ) -> RolloutPlan:
     _require_no_rollout(plans)
-    require_accepted(actor, merge_advisory(collect_problems(plans)), accept)
+    require_accepted(merge_advisory(collect_problems(plans)), accept)
     described = _describe(plans, in_window=rollout.in_window)
     if not (changing := [plan for plan in plans if plan.changes]):
         record(actor, new={"clusters": 0})
