@@ -9,6 +9,8 @@ from tests.support.external.external_etcd import running_etcd
 from tests.support.tls.tls_clients import etcdctl
 from tests.up.panels import until
 
+UNCOPIED = "--accept late_writes_uncopied"
+
 
 class Commands:
     """The command line of a panel."""
@@ -61,7 +63,7 @@ def reconnect_and_find_late_writes(commands, name, source):
     assert "/app/unseen" in run(f"copy-late-writes {name} --dry-run")
     until(lambda: all(row["is_over"] for row in read("list-operations")))
     source.etcdctl("put", "/app/last", "late")
-    run(f"disconnect-cluster {name} --confirm {name} --wait")
+    run(f"disconnect-cluster {name} --confirm {name} {UNCOPIED} --wait")
     late = read(f"show-migration {name}-new")["late_writes"]
     assert [each["key"] for each in late] == ["/app/last", "/app/unseen"]
 
@@ -115,12 +117,12 @@ def test_cluster_moves_in_and_its_late_writes_follow(panel, name, tmp_path):
 
         await_idle()
         backups = {row["id"] for row in read(f"list-snapshots --cluster {name}")}
-        run(f"disconnect-cluster {name} --confirm {name} --wait")
+        run(f"disconnect-cluster {name} --confirm {name} {UNCOPIED} --wait")
         reconnect_and_find_late_writes(commands, name, source)
 
     assert backups
     assert backups <= {row["id"] for row in read("list-snapshots")}
     found = read(f"show-migration {target}")
     assert (found["stage"], found["is_source_connected"]) == ("finished", False)
-    run(f"end-migration {target}")
+    run(f"end-migration {target} {UNCOPIED}")
     assert refusal(f"show-migration {target}")["code"] == "no_migration"
