@@ -151,7 +151,7 @@ def test_versions_follow_the_chosen_host(page):
     expect(page.locator("#id_version")).to_have_value("3.6.17")
     page.select_option("#id_version", "3.5.36")
     expect(plan(page)).to_contain_text("of etcd 3.5.36")
-    expect(plan(page)).to_contain_text("http://127.0.0.1:23801")
+    expect(plan(page)).to_contain_text("https://127.0.0.1:23801")
 
 
 def test_hosts_are_checked_when_typing_stops(page):
