@@ -23,6 +23,8 @@ from tests.support.commands.interrupts import interrupted
 from tests.support.etcd.etcd_auth import ENABLING_WARNINGS
 from tests.up.panels import FOREVER
 
+GATEWAY = ("gateway_clients_refused",)
+
 
 class Killed(BaseException):
     """Ends a worker without letting it clean up."""
@@ -65,8 +67,8 @@ def with_tls(form):
 def test_with_tls_the_missing_users_are_created_and_no_password(with_tls):
     change("add_user", "job", no_password=True)
     with pytest.raises(SpecError, match=r"no permissions: app, job\."):
-        change("enable")
-    state = change("enable", create_users=True)
+        change("enable", accept=GATEWAY)
+    state = change("enable", create_users=True, accept=GATEWAY)
     assert state.users == {
         "app": ("all-keys",),
         "job": ("all-keys",),
@@ -81,11 +83,12 @@ def test_with_tls_the_missing_users_are_created_and_no_password(with_tls):
 
 def test_an_existing_role_is_not_widened_for_the_missing_users(with_tls):
     change("add_role", "all-keys", grant=(build_permission("a"),))
-    assert refusal("enable", create_users=True) == "role_exists"
+    assert refusal("enable", create_users=True, accept=GATEWAY) == "role_exists"
 
 
 def test_refused_changes_change_nothing(cluster):
-    assert refusal("enable") == "anonymous_clients_refused"
+    assert refusal("enable") == "gateway_clients_refused"
+    assert refusal("enable", accept=GATEWAY) == "anonymous_clients_refused"
     assert not Cluster.objects.get().sealed_login
     enable()
     change("add_role", "app")
@@ -131,7 +134,8 @@ def test_a_restore_brings_back_users_and_still_admits_the_panel(cluster, finish)
     disable()
     enable()
     change("add_user", "later", password="x")
-    restore = actions.restore_in_place(ACTOR, snapshot.pk, confirm="a")
+    accept = ("users_not_compared", "empties_cluster")
+    restore = actions.restore_in_place(ACTOR, snapshot.pk, confirm="a", accept=accept)
     with pytest.raises(ConflictError) as refused:
         change("add_role", "b")
     assert refused.value.code == "operation_running"

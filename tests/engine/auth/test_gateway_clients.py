@@ -14,7 +14,7 @@ from tests.web.conftest import Visitor
 
 CODE = "gateway_clients_refused"
 OTHERS = [code for code in ENABLING_WARNINGS if code != CODE]
-ACCEPT = [f"--accept={code}" for code in OTHERS]
+ACCEPT = [f"--accept={code}" for code in ENABLING_WARNINGS]
 ENABLE = "/clusters/a/enable-auth/"
 
 
@@ -37,13 +37,13 @@ def test_the_page_gives_the_steps_and_asks(create, finish, operator, tls):
     assert operator.post(ENABLE, accept=[*OTHERS, CODE]).status == 302
 
 
-def test_the_command_proceeds_and_warns(create, finish, manage):  # noqa: F811
+def test_the_command_refuses_until_accepted(create, finish, manage):  # noqa: F811
     finish(create(tls=True))
 
     done = manage("enable_auth", "a")
 
-    assert (done.code, read_auth(ACTOR, "a").enabled) == (0, True)
-    assert done.err.startswith(f"Warning ({CODE}): ")
+    assert (done.code, read_auth(ACTOR, "a").enabled) == (2, False)
+    assert f"--accept {CODE}" in done.err
     assert "etcdpanel certificate issue a NAME --for-gateway" in done.err
 
 
@@ -56,7 +56,7 @@ def first_example(operator):
 
 def test_connect_first_adds_a_user_if_none_may_write(create, finish, operator, manage):  # noqa: F811
     finish(create(tls=True))
-    manage("enable_auth", "a")
+    manage("enable_auth", "a", *ACCEPT)
     manage("add_etcd_role", "a", "app")
     manage("grant_permission", "a", "app", "readwrite", "/app/", "--prefix")
     manage("add_etcd_user", "a", "app", "--no-password", "--role=app")

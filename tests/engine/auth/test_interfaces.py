@@ -111,7 +111,8 @@ def test_commands_manage_users_and_roles(cluster, manage, monkeypatch, tmp_path)
         assert done.code == 0, done.err
         return done
 
-    assert "--accept passwords_in_clear_text" in manage("enable_auth", "a").err
+    refused = manage("enable_auth", "a", "--accept=gateway_clients_refused")
+    assert "--accept passwords_in_clear_text" in refused.err
     run("enable_auth", "--set-root-password", *ACCEPT, stdin="first\n")
     run("add_etcd_role", "app")
     run("grant_permission", "app", "read", "/app/", "--prefix")
