@@ -6,6 +6,7 @@ import shutil
 import threading
 import uuid
 from dataclasses import replace
+from functools import partial
 from urllib.parse import urlencode
 
 import pytest
@@ -26,7 +27,7 @@ from clusters.core.backups.destinations import (
 )
 from clusters.core.backups.key_file import KEY_FILE, MARKER_FILE
 from clusters.core.backups.manifest import Manifest
-from clusters.core.errors import BackendError, PanelError, Unavailable
+from clusters.core.errors import BackendError, PanelError, SpecError, Unavailable
 from clusters.core.text import quote
 from clusters.engine.backups.destination_sync import open_destination
 from clusters.management.commands import add_destination
@@ -68,9 +69,14 @@ def sync():
 
 
 def remove(*accept):
-    """Return the warnings by their codes."""
+    """Accept the loss of copies, and return all warnings by their codes."""
+    request = partial(actions.remove_destination, ACTOR, "vault", confirm="vault")
     with collect_advisory() as warnings:
-        actions.remove_destination(ACTOR, "vault", confirm="vault", accept=accept)
+        try:
+            request(accept=accept)
+        except SpecError as error:
+            warnings.extend(error.problems)
+            request(accept=(*accept, "only_copies"))
     return {one.code: str(one.text) for one in warnings}
 
 

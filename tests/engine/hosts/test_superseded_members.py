@@ -50,7 +50,7 @@ def recovered(cluster, world, other, finish):  # noqa: F811
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     sweep.check_clusters()
     make_unreachable(world)
-    recover(finish)
+    recover(finish, accept=("from_snapshot", "superseded_may_serve"))
     return lambda: [world.write(endpoint) for endpoint in endpoints]
 
 
