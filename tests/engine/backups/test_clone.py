@@ -10,6 +10,7 @@ from clusters import actions, queries
 from clusters.actions.backups.clone import preview_clone
 from clusters.core.backups.restore_settings import UNCHANGED, RestoreSettings
 from clusters.core.errors import ConflictError, PanelError
+from clusters.core.etcd.default_options import NARROW_CORS
 from clusters.core.etcd.releases import MINOR_RELEASES
 from clusters.engine import failpoints, sweep, wiring
 from clusters.engine.health import full_check
@@ -67,7 +68,7 @@ def test_a_cluster_without_snapshots_is_cloned_with_all_its_writes(source, finis
     assert get_revision("b") == get_revision("a")
     copy, taken = Cluster.objects.get(name="b"), Snapshot.objects.get()
     assert (taken.cluster_name, taken.manifest["reason"]) == ("a", "clone")
-    assert (copy.snapshot, copy.options) == (taken.key, source.options)
+    assert (copy.snapshot, copy.options) == (taken.key, NARROW_CORS | source.options)
     assert not copy.is_protected
     assert copy.etcd_id != source.etcd_id
     endpoints = (set(queries.cluster_page(name).endpoints) for name in "ab")

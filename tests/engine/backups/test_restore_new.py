@@ -48,7 +48,7 @@ def test_the_default_version_is_the_one_that_wrote_the_snapshot(taken):
 
 def test_a_copy_follows_its_source_and_an_upload_gets_the_defaults(taken):
     copy = restore(taken).cluster
-    assert copy.options == Cluster.objects.get(name="a").options
+    assert copy.options == NARROW_CORS | Cluster.objects.get(name="a").options
     assert not copy.tls
     assert not hasattr(copy, "auto_defragmentation")
     taken.manifest |= {"uploaded": True, "create": {"name": "a", "size": 3}}
@@ -66,7 +66,7 @@ def test_settings_replace_those_of_the_old_cluster(taken, finish):
     assert finish(started).state == "succeeded"
     cluster = Cluster.objects.get(name="b")
     assert (cluster.version, cluster.size, ports("b")) == ("3.7.4", 1, chosen)
-    assert cluster.options == {QUOTA: 16 * MIB, "log_level": "warn"}
+    assert cluster.options == NARROW_CORS | {QUOTA: 16 * MIB, "log_level": "warn"}
 
 
 def test_bad_settings_create_nothing(taken):
