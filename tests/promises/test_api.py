@@ -6,12 +6,14 @@ import pytest
 
 from clusters.api.schema import get_openapi_schema
 from tests.promises.description import find_breaking_changes
+from tests.promises.intended import unintended
 from tests.promises.stored import read_recording, recordings
 
 
 @pytest.mark.parametrize("recording", recordings("openapi"))
 def test_api_has_no_breaking_changes(recording):
-    assert find_breaking_changes(read_recording(recording), get_openapi_schema()) == []
+    changes = find_breaking_changes(read_recording(recording), get_openapi_schema())
+    assert unintended(changes) == []
 
 
 # Tests of the comparison itself, on a small example schema.

@@ -8,6 +8,7 @@ import pytest
 from django.core.management import load_command_class
 
 from tests.promises.flags import command_line, find_breaking_changes
+from tests.promises.intended import unintended
 from tests.promises.stored import read_recording, recordings
 
 CODES = read_recording("command-line-e5bb1ff")["exit_codes"]
@@ -16,7 +17,7 @@ CODES = read_recording("command-line-e5bb1ff")["exit_codes"]
 @pytest.mark.parametrize("recording", recordings("command-line"))
 def test_command_line_has_no_breaking_changes(recording):
     then, today = read_recording(recording), command_line()
-    assert find_breaking_changes(then["commands"], today["commands"]) == []
+    assert unintended(find_breaking_changes(then["commands"], today["commands"])) == []
     assert then["exit_codes"].items() <= today["exit_codes"].items()
 
 

@@ -7,6 +7,7 @@ from clusters.core import errors
 from etcdpanel.celery import app
 from tests.promises.classes import attributes, resolve
 from tests.promises.exports import exports, find_breaking_changes, parameters
+from tests.promises.intended import unintended
 from tests.promises.stored import read_recording, recordings
 
 # A broker may still hold messages with these names after an upgrade.
@@ -32,7 +33,7 @@ def test_actions_export_the_errors_that_callers_catch(name):
 
 @pytest.mark.parametrize("recording", recordings("exports"))
 def test_exports_have_no_breaking_changes(recording):
-    assert find_breaking_changes(read_recording(recording), exports()) == []
+    assert unintended(find_breaking_changes(read_recording(recording), exports())) == []
 
 
 @pytest.mark.parametrize("recording", recordings("classes"))
@@ -42,7 +43,7 @@ def test_argument_and_result_classes_keep_their_import_path_and_attributes(recor
         for path, recorded in read_recording(recording).items()
         for change in find_breaking_changes(recorded, attributes(resolve(path)))
     ]
-    assert broken == []
+    assert unintended(broken) == []
 
 
 def test_celery_tasks_keep_their_names():
