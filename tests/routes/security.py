@@ -44,7 +44,8 @@ row("enable-tls/", post(OPERATOR, "cluster.enable_tls", prepare=given.changed(tl
 row("rotate-ca/", post(OPERATOR, "cluster.rotate_ca"))
 row("auth/", get(VIEWER))
 row("auth/changes/", get(VIEWER))
-row("enable-auth/", post(OPERATOR, "etcd_auth.enable"))
+row("enable-auth/",
+    post(OPERATOR, "etcd_auth.enable", {"accept": ["gateway_clients_refused"]}))
 row("disable-auth/", post(OPERATOR, "etcd_auth.disable"))
 row("auth/users/", get(VIEWER),
     post(OPERATOR, "etcd_auth.add_user", {"name": "app", "password": CANARY}))

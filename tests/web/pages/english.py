@@ -34,7 +34,7 @@ UNTRANSLATED = {
     *("auth", "enable", "user", "password"),
     *("sh", "bash", "systemctl", "disable", "DATA", "ls"),
     *("stop", "existing", "new", "before", "copies"),
-    *("jq", "SCOPE"),
+    *("jq", "SCOPE", "shell", "OK"),
     # Of the sample rows
     *("root", "demo", "world", "pretended", "engine", "docker", "nginx", "pid"),
     *("ann", "version", "is", "job"),

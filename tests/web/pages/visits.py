@@ -13,13 +13,14 @@ from django.db import OperationalError
 from django.test import override_settings
 from django.utils import timezone
 
+from clusters.actions import authentication
 from clusters.actions.migration import conflicts, late_writes
 from clusters.actions.takeover import mark_restored
-from clusters.actions.tls import client_certificates
 from clusters.connection_limit import NoFreeConnectionError
 from clusters.core.analysis.finding import find_cause
 from clusters.core.analysis.results import Gap
-from clusters.core.errors import LimitError
+from clusters.core.auth.enforcement import not_enforced_warning
+from clusters.core.errors import LimitError, SpecError
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.migration.late_writes import outdated_conflict_error
 from clusters.core.oidc import OidcSettings
@@ -157,8 +158,10 @@ def applications(browser, _values):
     browser.post(add, {"name": "shop-1", "login": "password"}, status=HTTPStatus.OK)
     browser.post(add, {"name": "A B", "accept": "prefix_wide"}, status=INVALID)
     browser.get("/clusters/process-1/enable-auth/")
-    with patch.object(client_certificates, "is_auth_enabled", return_value=True):
-        browser.post(f"{SHOP}certificates/new/", {"name": "job"}, status=INVALID)
+    browser.get(f"{add}?name=shop-1&prefix=/shop-1/&renew=on")
+    refusal = SpecError([not_enforced_warning("shop-1", say("the cluster has keys"))])
+    with patch.object(authentication, "_request_from_worker", side_effect=refusal):
+        browser.post(add, {"name": "job"}, status=INVALID)
 
 
 @visit
