@@ -33,7 +33,6 @@ from clusters.models import (
     SnapshotSchedule,
 )
 from clusters.models.backups.history import load_history
-from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.newer_data import newer_data_warnings
 from clusters.queries.backups.point_in_time_checks import Moment
 from tests.backups import test_point_in_time as files
@@ -363,7 +362,9 @@ def test_a_jump_of_the_clock_deletes_no_log_and_postpones_no_snapshot(
         log.take_base()
         log.reach(put(keys, a="1"))
         log.take_snapshot()
-    actions.change_schedule(ACTOR, "prod", {"continuous": False, "hourly": 0})
+    actions.change_schedule(
+        ACTOR, "prod", {"continuous": False, "hourly": 0}, accept=["less_protection"]
+    )
     log.catalog.maintain()
     counts, now = (Snapshot.objects.count(), ChangeSegment.objects.count()), time.time()
     with monkeypatch.context() as patch:
@@ -439,8 +440,8 @@ def test_a_deleted_cluster_keeps_its_own_window_and_a_shorter_one_is_reported(
     later = timezone.now() + timedelta(hours=30)
     monkeypatch.setattr(timezone, "now", lambda: later)
     warnings = queries.preview_schedule("prod", {"window_hours": 24}).problems
-    codes = [each.code for each in warnings if each.is_advisory]
-    assert codes == ["less_protection", "window_shortened"]
+    codes = [(each.code, each.needs_acceptance) for each in warnings]
+    assert codes == [("less_protection", False), ("window_shortened", True)]
     ChangeSegment.keep_window(SnapshotSchedule.objects.get())
     log.cluster.delete()
     monkeypatch.setattr(logs.retention, "get_capped_clusters", lambda: {log.uuid})
@@ -462,7 +463,9 @@ def test_changes_that_a_new_schedule_drops_are_kept_for_one_more_day(
         return bool(log.window.ranges)
 
     assert is_kept_after(3)
-    actions.change_schedule(ACTOR, "prod", {"window_hours": 1, "continuous": False})
+    shorter = {"window_hours": 1, "continuous": False}
+    accept = ["less_protection", "window_shortened"]
+    actions.change_schedule(ACTOR, "prod", shorter, accept=accept)
     assert [is_kept_after(hours) for hours in (4, 26, 28)] == [True, True, False]
 
 
@@ -481,14 +484,14 @@ def test_latest_waits_for_a_listing_and_warns_about_a_silent_destination(
     ).delete()
     Destination.objects.update(listed_at=timezone.now() - timedelta(minutes=1))
     monkeypatch.setattr(listing, "TIMEOUT_SECONDS", 0)
-    with collect_advisory() as warnings:
-        assert preview_point_in_time(ACTOR, "prod", at="latest").revision < last
-    assert [warning.code for warning in warnings] == ["destination_not_listed"]
+    found = preview_point_in_time(ACTOR, "prod", at="latest")
+    assert found.revision < last
+    (warning,) = found.cautions
+    assert (warning.code, warning.needs_acceptance) == ("destination_not_listed", True)
 
     monkeypatch.setattr(listing, "TIMEOUT_SECONDS", 600)
     monkeypatch.setattr(
         listing, "enqueue_destination_sync", lambda _: logs.sync_destinations()
     )
-    with collect_advisory() as warnings:
-        assert preview_point_in_time(ACTOR, "prod", at="latest").revision == last
-    assert warnings == []
+    found = preview_point_in_time(ACTOR, "prod", at="latest")
+    assert (found.revision, found.cautions) == (last, ())

@@ -51,11 +51,15 @@ def post(client, keys, body, query=""):
     return client.post(url, body, content_type="application/json")
 
 
+def read_messages(problems):
+    return {each["code"]: each["message"] for each in problems}
+
+
 def read_warnings(answer):
-    return {each["code"]: each["message"] for each in answer.get("warnings", ())}
+    return read_messages(answer["errors"].get("accept", ()))
 
 
-def test_programs_are_warned_of_what_they_would_write_and_proceed(registry, client):
+def test_programs_are_warned_of_what_they_would_write_and_accept_it(registry, client):
     def preview(**body):
         return read_warnings(post(client, registry, body, "?dry_run=true").json())
 
@@ -68,12 +72,13 @@ def test_programs_are_warned_of_what_they_would_write_and_proceed(registry, clie
     output = StringIO()
     arguments = ("--prefix=/", "--changed", "--dry-run", "--json")
     call_command("restore_keys", "prod", *arguments, stdout=output)
-    changed = read_warnings(json.loads(output.getvalue()))
+    changed = read_messages(json.loads(output.getvalue())["problems"])
     assert "aescbc:v1:key1 (2), kms:v2:vault (1)." in changed["encrypted_values"]
 
     body = {"prefix": "", "changed": True, "revision": registry.compare().revision}
-    started = post(client, registry, body)
-    assert (started.status_code, read_warnings(started.json())) == (202, changed)
+    refused = post(client, registry, body)
+    assert (refused.status_code, read_warnings(refused.json())) == (400, changed)
+    assert post(client, registry, body | {"accept": BOTH}).status_code == 202
 
 
 def test_a_comparison_that_fails_stops_no_restore(registry, client, monkeypatch):
@@ -82,9 +87,9 @@ def test_a_comparison_that_fails_stops_no_restore(registry, client, monkeypatch)
 
     monkeypatch.setattr(restoring, "run_comparison", fail)
     body = {"prefix": "/registry/", "revision": registry.compare().revision}
-    started = post(client, registry, body)
-    assert started.status_code == 202
-    assert list(read_warnings(started.json())) == ["kubernetes_keys"]
+    accept = list(read_warnings(post(client, registry, body).json()))
+    assert accept == ["kubernetes_keys"]
+    assert post(client, registry, body | {"accept": accept}).status_code == 202
 
 
 def test_pages_ask_for_acceptance(registry, client):
@@ -113,7 +118,7 @@ def test_the_address_of_an_api_server_never_becomes_permanent(
     assert (preview["restored"], preview["lease_expired"]) == (4, 1)
     if expires_late:  # between its check and the write
         monkeypatch.setattr(RevisionKeys, "_has_lease", lambda *_: True)
-    assert registry.restore(without_lease=True).explanation == (
+    assert registry.restore(without_lease=True, accept=BOTH).explanation == (
         f"Restored 4 keys. Skipped 1 key (lease expired): /registry/{ENDPOINT}."
     )
     assert ENDPOINT not in registry.stored()

@@ -6,13 +6,13 @@ import pytest
 
 from clusters.actions.external.migrated_source import warn_of_uncopied_writes
 from clusters.actions.migration.requests import rehearse_migration
+from clusters.core.errors import SpecError
 from clusters.engine import wiring
 from clusters.engine.health import full_check
 from clusters.engine.migration import comparison
 from clusters.etcd import late_writes
 from clusters.etcd.compat import etcdrpc
 from clusters.models import Operation
-from clusters.queries.advisory import collect_advisory
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
 from tests.engine.keyspace import key_restore
@@ -29,9 +29,14 @@ DONE = ("succeeded", "")
 
 
 def list_last_warnings():
-    with collect_advisory() as warnings:
+    """Return the codes that refuse to end the migration until they are accepted."""
+    try:
         warn_of_uncopied_writes(ACTOR, "old", ())
-    return [one.code for one in warnings]
+    except SpecError as error:
+        codes = [one.code for one in error.problems]
+        warn_of_uncopied_writes(ACTOR, "old", codes)
+        return codes
+    return []
 
 
 def call_auth(move, cluster, method, **fields):
