@@ -27,9 +27,10 @@ def test_enter_previews_the_chosen_order_and_starts_nothing(tab):
 
 
 def test_a_chosen_file_is_shown_planned_and_started(tab):
-    SnapshotSchedule.objects.create(cluster=builders.cluster_row("shop"))
+    shop = builders.cluster_row("shop")
+    SnapshotSchedule.objects.create(cluster=shop, continuous=True)
     page = tab.open("/rollouts/apply/")
-    text = "clusters:\n- {name: shop, snapshots: {hours: 5}}\n"
+    text = "clusters:\n- {name: shop, snapshots: {hours: 5, continuous: false}}\n"
     file = {"name": "a.yaml", "mimeType": "text/yaml", "buffer": text.encode("utf-16")}
     page.get_by_label("A YAML or JSON file").set_input_files(file)
     expect(page.get_by_label("Definitions")).to_have_value(text)

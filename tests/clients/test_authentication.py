@@ -103,9 +103,11 @@ def test_patroni_keeps_its_leader(driven, tmp_path, tls, line):
         # `patronictl reload` only schedules the reload.
         assert_setting_reaches_all(postgres, "5MB")
 
-        answer = enable_auth(driven, NAME, root_password=SECRET)
+        status, refusal = driven.ask("POST", f"{PAGE}enable-auth/", {})
+        assert (status, refusal["code"]) == (400, "gateway_clients_refused")
 
-        assert answer["warnings"][0]["code"] == "gateway_clients_refused"
+        enable_auth(driven, NAME, root_password=SECRET)
+
         assert_setting_reaches_all(postgres, "6MB")
         assert leader(f"--user=patroni:{SECRET}") == before
         assert '"value":"d29ybGQ="' in curl()

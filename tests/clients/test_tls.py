@@ -39,7 +39,7 @@ def password(request, driven):
     chosen = secrets.token_hex(16)
     add_user(driven, "patroni", "/service/", password=chosen)
     add_user(driven, "kubernetes", "", no_password=True)
-    post(driven, "enable-auth", {})
+    post(driven, "enable-auth", {"accept": ["gateway_clients_refused"]})
     return chosen
 
 

@@ -175,7 +175,9 @@ def recording(
     yield find_recorders(panel)[0]
     if not stays:
         assert len(api.rest.get(window)["ranges"]) == count + 1, "it did not keep up"
-        api.rest.call("PATCH", schedule, {"continuous": False})
+        api.rest.call(
+            "PATCH", schedule, {"continuous": False, "accept": ["less_protection"]}
+        )
         until(lambda: not find_recorders(panel))
 
 

@@ -63,7 +63,7 @@ def test_writes_after_the_last_snapshot_are_recovered_and_restored_on_a_new_pane
                 assert keys(fresh, other) == before
                 fresh.succeeded(fresh.delete(other))
         finally:
-            driven.ask("DELETE", "/places/offsite/?confirm=offsite")
+            driven.ask("DELETE", "/places/offsite/?confirm=offsite&accept=only_copies")
 
     submit_and_wait(
         driven, "POST", path, {"confirm": name, "accept": ["from_snapshot"]}
@@ -73,5 +73,9 @@ def test_writes_after_the_last_snapshot_are_recovered_and_restored_on_a_new_pane
         lambda: window(driven, name)["gaps"][-1:],
         holds=lambda gaps: gaps and gaps[0]["reason"] == "restored",
     )
-    driven.ask("PATCH", f"/clusters/{name}/snapshots/schedule/", {"continuous": False})
+    driven.ask(
+        "PATCH",
+        f"/clusters/{name}/snapshots/schedule/",
+        {"continuous": False, "accept": ["less_protection"]},
+    )
     until(lambda: not find_recorders(driven.panel))

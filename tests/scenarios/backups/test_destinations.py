@@ -69,7 +69,7 @@ def test_a_new_panel_restores_from_the_copies_of_the_old_one(
             )
             driven.ask("DELETE", f"/snapshots/{oldest['id']}/")
         finally:
-            driven.ask("DELETE", "/places/offsite/?confirm=offsite")
+            driven.ask("DELETE", "/places/offsite/?confirm=offsite&accept=only_copies")
 
         with another_panel(tmp_path / "new") as fresh:
             add_destination(fresh, url)

@@ -71,7 +71,11 @@ def back_up(driven, name, folder):
     last = 1 + len(writes.kept)
     until(lambda: list_segments(folder)[-1][0] >= last)
     # Or a merge could replace the faulty segment.
-    driven.ask("PATCH", f"/clusters/{name}/snapshots/schedule/", {"continuous": False})
+    driven.ask(
+        "PATCH",
+        f"/clusters/{name}/snapshots/schedule/",
+        {"continuous": False, "accept": ["less_protection"]},
+    )
     until(lambda: not find_recorders(driven.panel))
     return last
 

@@ -124,7 +124,8 @@ def test_recovered_cluster_ignores_a_machine_that_returns(
         for endpoint in old if are_taken else ():
             port = int(endpoint.rpartition(":")[2])
             stack.enter_context(socket.create_server(("127.0.0.1", port)))
-        submit_and_wait(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
+        body = {"confirm": name, "accept": ["superseded_may_serve"]}
+        submit_and_wait(driven, "POST", f"/clusters/{name}/recover/", body)
     now = driven.started(name)
     assert {row["host"] for row in now} == {"rack2"}
     assert old == [m["endpoint"] for m in now if m["endpoint"] in old] or are_taken

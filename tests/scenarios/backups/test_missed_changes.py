@@ -42,4 +42,8 @@ def test_a_time_in_a_gap_is_restored_and_drilled(discovery_panel, nas, name):
     submit_and_wait(driven, "POST", f"{path}/drill/", {})
 
     assert keys(driven, name) == {b"key-1"}
-    driven.ask("PATCH", f"{path}/snapshots/schedule/", {"continuous": False})
+    driven.ask(
+        "PATCH",
+        f"{path}/snapshots/schedule/",
+        {"continuous": False, "accept": ["less_protection"]},
+    )

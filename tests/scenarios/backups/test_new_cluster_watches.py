@@ -50,7 +50,7 @@ def test_a_resumed_watch_gets_an_error(discovery_panel, name, line):
     until(lambda: window(driven, name)["ranges"][-1]["last_revision"] >= seen)
 
     for command, keys in (
-        (("restore_cluster", snapshot, "--as"), {"k/stored"}),
+        (("restore_cluster", snapshot, "--accept=newer_data", "--as"), {"k/stored"}),
         (("restore_cluster", name, "--as"), {"k/stored", "k/logged"}),
         (("clone_cluster", name), {"k/stored", "k/logged"}),
     ):

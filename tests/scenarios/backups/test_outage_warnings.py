@@ -33,10 +33,14 @@ def test_a_restarted_survivor_stops_answering(discovery_panel, name):
     put(survivor, "key-1")
     for member in ("etcd2", "etcd3"):
         lose_process(driven.panel, name, member)
-    until(lambda: "stops_answering" in preview_warnings(driven, path))
+    dry_run = f"{path}?dry_run=true"
+    until(lambda: "stops_answering" in str(driven.ask("POST", dry_run, {})[1]))
+    status, refusal = driven.ask("POST", path, {})
+    assert status == 400, refusal
+    assert [one["code"] for one in refusal["errors"]["accept"]] == ["stops_answering"]
     assert read_locally(survivor) == 1
 
-    attempt(driven, path)
+    attempt(driven, path, accept=["stops_answering"])
 
     with pytest.raises(grpc.RpcError):
         read_locally(survivor)

@@ -33,7 +33,7 @@ def vault(site, tmp_path):
     until(lambda: site.client.get("/destinations/vault/")["usable"])
     site.client.ask("PUT", "/destinations/vault/key-approval/", {"approved": True})
     yield tmp_path
-    site.client.ask("DELETE", "/destinations/vault/?confirm=vault")
+    site.client.ask("DELETE", "/destinations/vault/?confirm=vault&accept=only_copies")
 
 
 def take_over(new, name, vault):

@@ -138,15 +138,17 @@ def test_recovery_onto_other_machines_keeps_every_key_of_the_survivor(site):
     before = contents(survivor, serializable=True)
     assert before.keys() >= set(writer.kept)
     lost[0].power_on()  # a blank machine at the address of the old one
-    path = f"/clusters/{name}/recover/"
+    path, accept = f"/clusters/{name}/recover/", ["superseded_may_serve"]
 
     def preview():
         plan = site.client.ask("POST", f"{path}?dry_run=true")[1]
-        return None if plan["errors"] else plan
+        codes = [one["code"] for found in plan["errors"].values() for one in found]
+        return plan if codes == accept else None
 
     plan = until(preview)
     assert "m2, m3 may still form a quorum" in plan["risk"]
-    site.submit("POST", path, {"confirm": name, "shown": plan["fingerprint"]})
+    body = {"confirm": name, "shown": plan["fingerprint"], "accept": accept}
+    site.submit("POST", path, body)
     assert hosts_of(site, name) == ["m1", "m4", "m1"]
     for endpoint in site.endpoints(name):
         assert contents(endpoint).items() >= before.items()

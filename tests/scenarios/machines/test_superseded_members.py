@@ -21,7 +21,8 @@ def test_superseded_members_are_disabled_and_their_writes_saved(site):
     wait_for(site, name, lambda c: c["verdict"]["state"] == "no_quorum")
     hosts = [f"/hosts/{machine.name}/" for machine in gone]
     until(lambda: not any(site.client.get(h)["usable"] for h in hosts), SECONDS)
-    body = {"confirm": name, "hosts": [site.machines[3].name], "accept": ["no_tls"]}
+    accept = ["no_tls", "superseded_may_serve"]
+    body = {"confirm": name, "hosts": [site.machines[3].name], "accept": accept}
     site.submit("POST", f"/clusters/{name}/recover/", body)
     for subject in (f"/clusters/{name}/", *hosts):
         assert "superseded_unreachable" in warning_codes(site.client.get(subject))

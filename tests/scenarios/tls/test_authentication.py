@@ -32,6 +32,14 @@ def warnings_of(panel, method, path, body=None):
     return {found["code"]: found["message"] for found in answer["errors"]["accept"]}
 
 
+def enabling_warnings(panel, name):
+    """Return the warnings that follow the one about the gateway, which comes first."""
+    path = f"/clusters/{name}/enable-auth/"
+    first = list(warnings_of(panel, "POST", path, {}))
+    assert first == ["gateway_clients_refused"]
+    return warnings_of(panel, "POST", path, {"accept": first})
+
+
 def refusal(panel, method, path, body=None):
     status, answer = panel.ask(method, path, body)
     return status, answer["code"]
@@ -66,7 +74,7 @@ def test_certificate_holders_keep_writing_while_it_is_enabled(embedded, name, li
     app, other = issue(embedded, name, "app"), issue(embedded, name, "other")
     gateway = issue(embedded, name, "patroni", for_gateway=True)
     add_user(embedded, name, "app", prefix="key-")
-    found = warnings_of(embedded, "POST", f"{base}/enable-auth/", {})
+    found = enabling_warnings(embedded, name)
     assert found.pop("certificates_refused").endswith(": other.")
     assert set(found) == {"gateway_needs_password", "go_clients_must_restart"}
     assert embedded.get(f"{base}/auth/")["enabled"] is False
@@ -108,7 +116,7 @@ def test_certificate_holders_keep_writing_while_it_is_enabled(embedded, name, li
 def test_without_tls_the_panel_keeps_its_own_access(embedded, name, line):
     urls, base = create(embedded, name, line, 1), f"/clusters/{name}"
     run, users = partial(etcdctl, line, urls, None), f"{base}/auth/users"
-    assert set(warnings_of(embedded, "POST", f"{base}/enable-auth/", {})) == {
+    assert set(enabling_warnings(embedded, name)) == {
         "anonymous_clients_refused",
         "passwords_in_clear_text",
         "no_root_password",
@@ -194,14 +202,16 @@ def check_restore_warnings(panel, name, snapshot):
     assert panel.ask("PATCH", path, {"password": "second"})[0] == 200
     path = f"/snapshots/{snapshot}/restore/?dry_run=true"
     _, plan = panel.ask("POST", path, {"in_place": True, "confirm": name})
-    listed = {w["code"]: w["message"].rpartition(": ")[2] for w in plan["warnings"]}
-    assert plan["errors"] == {}
-    assert listed.pop("restart_clients")
+    assert [warning["code"] for warning in plan["warnings"]] == ["restart_clients"]
+    (refused,) = plan["errors"].values()
+    listed = {w["code"]: w["message"].rpartition(": ")[2] for w in refused}
     assert listed == {
         "certificates_refused": "new.",
         "users_lose_access": "patroni.",
         "users_return": "other, patroni.",
     }
+    body = {"in_place": True, "confirm": name, "accept": list(listed)}
+    assert panel.ask("POST", path, body)[1]["errors"] == {}
 
 
 def check_permissions(panel, role, run):

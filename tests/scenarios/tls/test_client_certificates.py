@@ -38,13 +38,11 @@ def check_revocation(driven, name, line, files):
 
 def check_authentication(driven, name, line, folder):
     password = secrets.token_hex(8) + '"$ \\'
+    accept = ("gateway_clients_refused", "certificates_refused")
     for path, body in (
         ("auth/roles", {"name": "hello", "permissions": [{"key": "hello"}]}),
         ("auth/users", {"name": "web", "password": password, "roles": ["hello"]}),
-        (
-            "enable-auth",
-            {"accept": ["certificates_refused", "go_clients_must_restart"]},
-        ),
+        ("enable-auth", {"accept": [*accept, "go_clients_must_restart"]}),
     ):
         status, answer = driven.ask("POST", f"/clusters/{name}/{path}/", body)
         assert status in {200, 201}, answer
