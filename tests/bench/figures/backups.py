@@ -179,8 +179,9 @@ def _time_recovery(panel: Panel, api: PanelApi, name: str, version: str) -> floa
         "offer"
     ) != "recover":
         assert time.monotonic() < ends
+    request = {"confirm": name, "accept": ["empties_cluster"]}  # it never had keys
     began = time.monotonic()
-    api.timed(f"/clusters/{name}/recover/", {"confirm": name})
+    api.timed(f"/clusters/{name}/recover/", request)
     client = open_client("127.0.0.1", ports[0], 10.0)
     client.put("again", "there")
     took = time.monotonic() - began

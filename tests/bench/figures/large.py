@@ -85,7 +85,11 @@ class _LargeSides(Sides):
             "hosts": ["local"],
         }
         api.create(body | placed | {"options": _OPTIONS})
-        api.rest.call("PATCH", f"/clusters/{NAME}/snapshots/schedule/", {"hours": None})
+        api.rest.call(
+            "PATCH",
+            f"/clusters/{NAME}/snapshots/schedule/",
+            {"hours": None, "accept": ["less_protection"]},
+        )
         endpoints = [f"127.0.0.1:{port}" for port in placed["client_ports"]]
         super().__init__(panel, api, etcd, endpoints)
         _fill(placed["client_ports"][0])

@@ -753,7 +753,9 @@ def test_the_window_keeps_its_base_and_shortens_at_the_cap(
     assert (kept.run.start, kept.last) == (bases[2].revision, bases[3].revision)
     assert "restore_window_shortened" in warnings()
 
-    actions.change_schedule(ACTOR, "prod", {"continuous": False})
+    actions.change_schedule(
+        ACTOR, "prod", {"continuous": False}, accept=["less_protection"]
+    )
     ChangeSegment.objects.update(until=0)
     SnapshotSchedule.objects.update(keeps_log_until=0)  # as a day later
     for _ in range(3):
@@ -840,9 +842,8 @@ def test_bad_input_is_refused_and_changes_nothing(log, admin_client):
         assert (
             admin_client.get(f"/clusters/prod/changes/?{query}").status_code == status
         )
-    assert not admin_client.patch(path, {"hours": None}, "application/json").json()[
-        "continuous"
-    ]
+    off = {"hours": None, "accept": ["less_protection"]}
+    assert not admin_client.patch(path, off, "application/json").json()["continuous"]
 
 
 def test_changes_are_recorded_through_a_grpc_proxy(tmp_path, finish):

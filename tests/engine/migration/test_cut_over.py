@@ -102,6 +102,13 @@ def prepare_release(commit, folder):
     return folder
 
 
+def disconnect_source(move):
+    """No worker answers the last read of the source, which needs acceptance."""
+    accept = ["late_writes_uncopied"]
+    operation = actions.delete_cluster(ACTOR, "old", confirm="old", accept=accept)
+    assert move.run(operation) == DONE
+
+
 def test_a_cut_over_waits_for_the_writers_proves_its_copy_and_runs_once(move):
     move.start_source()
     put(move.client, b"/leader", lease := grant(move.client, 600))
@@ -359,7 +366,7 @@ def test_a_source_with_users_and_another_ca_leaves_the_target_usable(move, tls):
     assert move.view.proof == Proof(keys=1, leases=0, users=1, roles=1)
     assert Operation.objects.first().advice == RESTART_PASSWORD_CLIENTS.as_json()
     assert bool(Cluster.objects.get(name="shop").login) != tls
-    assert move.run(actions.delete_cluster(ACTOR, "old", confirm="old")) == DONE
+    disconnect_source(move)
     assert move.run(actions.take_snapshot(ACTOR, "shop")) == DONE
     assert list(move.keys()) == [b"/app/config"]
 
@@ -450,7 +457,7 @@ def test_a_target_that_is_lost_at_once_is_recovered_without_its_source(move):
     assert move.cut_over() == DONE
     assert SnapshotSchedule.objects.get(cluster__name="shop").hours == 3
     keys, target = move.keys(), Cluster.objects.get(name="shop")
-    assert move.run(actions.delete_cluster(ACTOR, "old", confirm="old")) == DONE
+    disconnect_source(move)
     own = Snapshot.objects.filter(cluster_name="shop")
     assert not own.filter(manifest__cluster_id=target.etcd_id).exists()
     driver, spec = (
@@ -538,7 +545,8 @@ def test_a_failed_proof_is_retried_alone_and_an_undo_reopens_the_migration(
 
     proof = move.view.proof
     assert [problem.code for problem in undo_problems("shop")] == ["undoes_cut_over"]
-    assert undo() == DONE
+    assert refusal(undo) == "undoes_cut_over"
+    assert undo("undoes_cut_over", "empties_cluster") == DONE
     assert (move.view.stage, move.view.proof, move.keys()) == ("prepared", None, {})
     assert refusal(undo) == "redoes_cut_over"
     assert undo("redoes_cut_over") == DONE

@@ -13,7 +13,7 @@ def test_three_faults_of_backups_are_three_alerts(panel, on_call, name, tmp_path
     late, damaged = f"{name}-late", f"{name}-damaged"
     create(panel, late)
     create(panel, damaged)
-    by_request = {"hours": None}
+    by_request = {"hours": None, "accept": ["less_protection"]}
     path = f"/clusters/{damaged}/snapshots/schedule/"
     panel.run("PATCH", path, by_request).require_success()
     snapshot = take_snapshot(panel, damaged)

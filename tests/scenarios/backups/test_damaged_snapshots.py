@@ -24,7 +24,7 @@ def nas(discovery_panel, tmp_path):
     body = {"name": "nas", "address": str(tmp_path), "encryption": False}
     assert driven.ask("POST", "/places/", body)[0] == 201
     yield
-    driven.ask("DELETE", "/places/nas/?confirm=nas")
+    driven.ask("DELETE", "/places/nas/?confirm=nas&accept=only_copies")
 
 
 def damage(driven, snapshot_id, places):
@@ -82,4 +82,8 @@ def test_a_recovery_loses_no_write(discovery_panel, name, has_copy, request):
     recover(driven, name, accept=["from_snapshot"])
 
     assert keys(driven, name) == {b"key-1", b"key-2"}
-    driven.ask("PATCH", f"/clusters/{name}/snapshots/schedule/", {"continuous": False})
+    driven.ask(
+        "PATCH",
+        f"/clusters/{name}/snapshots/schedule/",
+        {"continuous": False, "accept": ["less_protection"]},
+    )

@@ -14,7 +14,9 @@ def test_a_drill_passes_and_leaves_nothing_on_the_machine(site, tmp_path):
         until(lambda: copies(site.client))
         site.submit("POST", f"/clusters/{name}/drill/", {})
     finally:
-        site.client.ask("DELETE", "/destinations/offsite/?confirm=offsite")
+        site.client.ask(
+            "DELETE", "/destinations/offsite/?confirm=offsite&accept=only_copies"
+        )
     assert site.client.get("/drills/")["results"][0]["compared_with"] == "cluster"
     site.delete_cluster(name)
     site.assert_nothing_left(name)

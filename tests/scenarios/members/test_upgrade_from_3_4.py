@@ -173,7 +173,7 @@ def write_definition(driven, name, line):
 
 def test_restored_cluster_with_tls_and_authentication(driven, name):
     create(driven, name, tls=True)
-    driven.manage("enable_auth", name)
+    driven.manage("enable_auth", name, "--accept", "gateway_clients_refused")
     run(driven, name, "snapshot_cluster", name)
     run(driven, name, "restore_cluster", name, "--in-place", "--confirm", name)
     upgrade(driven, name, "--accept", "upgrade_with_auth")
@@ -276,7 +276,8 @@ def test_expelled_members_are_recovered_without_advice_to_start_them(driven, nam
     driven.await_check(name, is_healthy)
     assert upgrade_as_earlier_release(driven, name, "3.6")["state"] != "succeeded"
     driven.await_check(name, lambda cluster: cluster["verdict"]["state"] == "no_quorum")
-    run(driven, name, "recover_cluster", name, "--confirm", name)
+    accept = ("--accept", "empties_cluster")  # it never had keys
+    run(driven, name, "recover_cluster", name, "--confirm", name, *accept)
 
 
 def test_snapshot_of_3_4_is_restored_into_3_6(driven, name, other):
