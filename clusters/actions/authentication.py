@@ -4,7 +4,6 @@ from contextlib import suppress
 
 from django.db import connection
 
-from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import get_running_name
 from clusters.actions.audit.decorators import Arguments
 from clusters.actions.audit.entries import build_entry
@@ -18,7 +17,6 @@ from clusters.actions.worker_requests import ask_worker
 from clusters.core.audit.redaction import redact_settings
 from clusters.core.auth.access_warnings import access_warnings
 from clusters.core.auth.change import AuthChange, ChangeKind, validate_change
-from clusters.core.auth.clients import gateway_warning
 from clusters.core.auth.permissions import Permission
 from clusters.core.auth.state import AuthState
 from clusters.core.error_json import error_from_json
@@ -31,7 +29,6 @@ from clusters.core.errors import (
 )
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import say
-from clusters.core.tls_state import TlsState
 from clusters.models import AuditEntry, Cluster, Snapshot, WorkerRequest
 from clusters.models.auth import blocking_operation, known_clients, unconfirmed_error
 from clusters.models.guards.external_rules import require_managed
@@ -122,9 +119,6 @@ def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
         refuse_discovery_store(cluster)
     if blocking_operation(cluster, change.kind):
         require_idle(name)
-    if change.kind == ChangeKind.ENABLE:
-        tls = TlsState.from_json(cluster.tls).mode
-        require_accepted([gateway_warning(name, tls)], change.accept)
     state = _request_from_worker(actor, cluster, change, MAX_WAIT_SECONDS)
     report_advisory(access_warnings(change, known_clients(cluster), state))
     if change.kind in {ChangeKind.ENABLE, ChangeKind.DISABLE}:

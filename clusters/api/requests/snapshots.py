@@ -143,9 +143,7 @@ class UndoBody(StrictSerializer):
         help_text="Continue above every revision that was served, so that watches end "
         "with an error. If false, restart all clients afterwards.",
     )
-    accept = optional_list(
-        "Codes of warnings to accept: `exceeds_quota`, `disables_authentication`."
-    )
+    accept = optional_list("Codes of the warnings that you accept.")
 
 
 class RecoverBody(UndoBody):
@@ -204,5 +202,5 @@ class ScheduleBody(StrictSerializer):
     )
     accept = StringListField(
         required=False,
-        help_text="`snapshots_go`, to delete the snapshots that the error lists.",
+        help_text="Codes of the warnings that you accept.",
     )

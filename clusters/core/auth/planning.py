@@ -13,6 +13,7 @@ from clusters.core.auth.clients import (
     Clients,
     disabling_warning,
     enabling_warnings,
+    gateway_warning,
     join_names,
     no_root_password_warning,
     refused_certificates_warning,
@@ -87,6 +88,8 @@ def _warnings(
         yield from _application_warnings(change, now)
     yield from access_warnings(change, clients, after)
     if after.enabled and not before.enabled:
+        if change.kind == ChangeKind.ENABLE:  # a first application finds no clients
+            yield gateway_warning(clients.cluster, clients.tls)
         yield from enabling_warnings(clients, after)
         if now.panel_login and not change.password and ROOT not in before.users:
             yield no_root_password_warning()
