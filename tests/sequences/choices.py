@@ -9,6 +9,13 @@ from tests.sequences.failures import GuaranteeError, SequenceError
 from tests.sequences.snapshots import Snapshot
 from tests.sequences.world import World
 
+# Whether these apply to stored data depends on the earlier steps and on the background
+# jobs. Every restore accepts them, and the model then checks the data that it gave.
+DATA_WARNINGS = (
+    *("after_key_drop", "newer_data", "newer_data_unreadable"),
+    *("destination_not_listed", "other_history"),
+)
+
 
 def check_choices(world: World) -> None:
     """Check both, unless the same snapshots and log are stored as at the last check."""
@@ -54,12 +61,17 @@ def save_by_name(world: World, name: str) -> list[Any]:
 
 def read_newest_of_deleted(world: World) -> tuple[Snapshot, str]:
     """Like `read_newest`. The name must select the data that was last served."""
-    body = {"name": "never", "accept": ["size_even", *world.host.warnings]}
+    body = {"name": "never", "accept": list_new_cluster_warnings(world)}
     outcome = world.rest.run("POST", world.path("restore/?dry_run=true"), body)
     outcome.require_success()
     preview, rows = outcome.answer, world.rest.snapshots()
     _require_newest(world, preview, rows, 0)
     return _read_until(world, rows[preview["source"]], preview["revision"])
+
+
+def list_new_cluster_warnings(world: World) -> list[str]:
+    """Return the warning codes that a restore as a new cluster may raise."""
+    return ["size_even", *DATA_WARNINGS, *world.host.warnings]
 
 
 def list_own(world: World, name: str) -> list[Any]:

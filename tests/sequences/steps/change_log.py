@@ -28,7 +28,10 @@ def record(world: World, _: str) -> None:
 
 def stop_recording(world: World, _: str) -> None:
     """Turn it off, and take a snapshot: the model cannot replay the log's deletes."""
-    _set_schedule(world, {"continuous": False})
+    path, body = world.path("snapshots/schedule/"), {"continuous": False}
+    world.rest.run("PATCH", path, body).require_code("less_protection")
+    # The window is shortened only if a step has made the log older.
+    _set_schedule(world, {**body, "accept": ["less_protection", "window_shortened"]})
     snapshot(world, "")
 
 

@@ -96,7 +96,7 @@ def _restore_snapshot(world: World, damage: _Damage) -> None:
             follow_restore(world, world.outcome, source, accept, keeps_revision=keeps)
         world.await_idle()
     # The panel may remember the damage, and rightly pass over this snapshot.
-    outcome = world.rest.run("DELETE", source.path)
+    outcome = world.rest.run("DELETE", f"{source.path}?accept=base_snapshot")
     if not outcome.has_code("no_such_snapshot"):
         outcome.require_success()
     world.branch.stored_revision = 0

@@ -97,7 +97,8 @@ def roll_forward(world: World, _: str) -> None:
     world.await_idle()
     rewind(world, "log")
     # If an hour began meanwhile, retention now drops a scheduled snapshot.
-    rule = {"continuous": False, "hours": before, "accept": ["snapshots_go"]}
+    accept = ["snapshots_go", "less_protection", "window_shortened"]
+    rule = {"continuous": False, "hours": before, "accept": accept}
     _send(world, "PATCH", schedule, rule)
 
 

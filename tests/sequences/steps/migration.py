@@ -255,7 +255,8 @@ def _request(world: World, action: str, body: dict[str, object]) -> Outcome:
 
 
 def _confirm(world: World) -> dict[str, object]:
-    accept = ["target_has_keys", "disables_authentication"]
+    # A source that was just reset is empty, and must be refused for its reset.
+    accept = ["target_has_keys", "disables_authentication", "empties_cluster"]
     return {"to": world.name, "confirm": world.name, "accept": accept}
 
 
