@@ -53,6 +53,7 @@ def test_a_kept_key_returns_to_the_copies_that_need_it(opened):
     try:
         until((folder / KEY_FILE).exists, explain=lambda: opened.get("/places/found/"))
     finally:  # the other tests expect only the recorded destination
-        change(opened, "DELETE", "/places/found/?confirm=found", None)
+        path = "/places/found/?confirm=found&accept=only_copies"
+        change(opened, "DELETE", path, None)
 
     assert hash_key_file(folder) == opened.recorded["stopped"]["key_file"]
