@@ -19,7 +19,7 @@ from clusters.actions.takeover import mark_restored
 from clusters.connection_limit import NoFreeConnectionError
 from clusters.core.analysis.finding import find_cause
 from clusters.core.analysis.results import Gap
-from clusters.core.auth.enforcement import not_enforced_warning
+from clusters.core.auth.clients import refused_certificates_warning
 from clusters.core.errors import LimitError, SpecError
 from clusters.core.keyspace.wire import to_wire
 from clusters.core.migration.late_writes import outdated_conflict_error
@@ -159,7 +159,7 @@ def applications(browser, _values):
     browser.post(add, {"name": "A B", "accept": "prefix_wide"}, status=INVALID)
     browser.get("/clusters/process-1/enable-auth/")
     browser.get(f"{add}?name=shop-1&prefix=/shop-1/&renew=on")
-    refusal = SpecError([not_enforced_warning("shop-1", say("the cluster has keys"))])
+    refusal = SpecError([refused_certificates_warning(["job"])])
     with patch.object(authentication, "_request_from_worker", side_effect=refusal):
         browser.post(add, {"name": "job"}, status=INVALID)
 
