@@ -87,7 +87,8 @@ def test_adoption_loses_no_write_and_leaves_no_member_behind(
     snapshot = driven.get(f"{path}/snapshots/")["results"][0]["id"]
     copy_database(database, backup)
 
-    in_place = {"in_place": True, "confirm": name}
+    # The snapshot has no keys, which is a warning if the panel cannot count them now.
+    in_place = {"in_place": True, "confirm": name, "accept": ["empties_cluster"]}
     submit_and_wait(driven, "POST", f"/snapshots/{snapshot}/restore/", in_place)
     accept = {"accept": ["breaks_quorum"], "confirm": name}
     submit_and_wait(

@@ -32,7 +32,7 @@ def pin(world: World, step: str) -> None:
 
 def delete_snapshot(world: World, step: str) -> None:
     chosen = world.snapshots.by_step.pop(int(step))
-    world.expect(world.request("DELETE", chosen.path))
+    world.expect(world.request("DELETE", f"{chosen.path}?accept=base_snapshot"))
     world.branch.stored_revision = 0  # it may have had the newest data
 
 

@@ -4,12 +4,22 @@ from collections.abc import Callable, Collection
 from typing import Any
 
 from tests.sequences.choices import (
+    DATA_WARNINGS,
     find_named,
+    list_new_cluster_warnings,
     list_own,
     read_newest,
     read_newest_of_deleted,
 )
-from tests.sequences.etcd import Connection, Contents, Endpoint, call
+from tests.sequences.etcd import (
+    ALL,
+    PASSWORD,
+    USER,
+    Connection,
+    Contents,
+    Endpoint,
+    call,
+)
 from tests.sequences.failures import GuaranteeError, SequenceError
 from tests.sequences.history_model import get_cluster_id
 from tests.sequences.key_model import Keys, missing
@@ -19,6 +29,16 @@ from tests.sequences.steps.authentication import set_login
 from tests.sequences.steps.space import BLOCKED
 from tests.sequences.world import MB, ON, World
 from tests.support.tls.tls_clients import issue
+
+# As with DATA_WARNINGS, the model cannot predict these: it knows neither the keys
+# outside its prefix, nor when the panel last read the users.
+_IN_PLACE_WARNINGS = (
+    *DATA_WARNINGS,
+    *("empties_cluster", "undoes_cut_over", "redoes_cut_over"),
+    *("users_return", "users_lose_access", "users_not_compared"),
+    *("certificates_refused", "enables_authentication"),
+)
+_LAST_KEY = f"{ALL}last-of-copy"
 
 
 def restore(world: World, step: str, **more: Any) -> None:
@@ -47,7 +67,7 @@ def restore_by_name(world: World, _: str) -> None:
         return
     source = _read(world, row)
     accept = restore_warnings(world, row, source.contents)
-    command += [f"--accept={code}" for code in accept]
+    command += [f"--accept={code}" for code in (*accept, *_IN_PLACE_WARNINGS)]
     if keeps_revision := not world.host.can_raise_revision:
         command.append("--keep-revision")
     world.outcome = world.rest.run_command(*command)
@@ -55,8 +75,13 @@ def restore_by_name(world: World, _: str) -> None:
 
 
 def undo(world: World, _: str) -> None:
-    body = {"accept": ["redoes_cut_over"]} if world.is_cut_over_undone else {}
-    _restore(world, world.path("undo-restore/"), body, world.undo)
+    """Undo the last restore. For a cut-over, the panel must refuse that at first."""
+    path = world.path("undo-restore/")
+    if world.is_cut_over_undone is not None:
+        code = "redoes_cut_over" if world.is_cut_over_undone else "undoes_cut_over"
+        refusal = world.rest.run("POST", path, {"confirm": world.name})
+        refusal.require_code(code, "snapshot_newer")  # an error hides the warnings
+    _restore(world, path, {}, world.undo)
 
 
 def clone(world: World, step: str) -> None:
@@ -91,9 +116,21 @@ def _check_and_delete_copy(
             raise GuaranteeError(5, "the new cluster differs from its snapshot")
         call(endpoint, lambda etcd: etcd.put("probe", b"1"))
         _require_raised_revision(world, endpoint)
-    world.rest.run(
-        "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=false"
-    ).require_success()
+    _delete_copy(world, name, endpoint)
+
+
+def _delete_copy(world: World, name: str, endpoint: Endpoint) -> None:
+    """Delete without asking for a final snapshot, which must have the last write."""
+    path, found = f"/clusters/{name}/", call(endpoint, Connection.read)
+    if found.has_authentication and not endpoint.files:
+        login = {"user": USER, "password": PASSWORD}
+        world.rest.run("PUT", f"{path}login/", login).require_success()
+    revision = call(endpoint, lambda etcd: etcd.put(_LAST_KEY, b"1")).revision
+    world.rest.run("DELETE", f"{path}?confirm={name}").require_success()
+    rows = [row for row in list_own(world, name) if row["reason"] == "before_delete"]
+    if not rows:
+        raise GuaranteeError(4, "the copy was deleted without a final snapshot")
+    _read(world, rows[0]).require(found.keys | {_LAST_KEY: revision}, 4)
 
 
 def delete(world: World, _: str) -> None:
@@ -121,7 +158,7 @@ def delete_and_restore_by_name(world: World, how: str) -> None:
         # Go back to the replaced data instead.
         source = _read(world, world.undo.row)
         reference = origin = source.row["id"]
-    flags = [f"--accept={code}" for code in ("size_even", *world.host.warnings)]
+    flags = [f"--accept={code}" for code in list_new_cluster_warnings(world)]
     flags += [] if world.host.can_raise_revision else ["--keep-revision"]
     with world.writer.paused:
         command = ("restore-cluster", reference, "--as", name, *flags)
@@ -155,7 +192,8 @@ def is_just_restored(world: World) -> bool:
 
 def delete_live_snapshots(world: World) -> None:
     for row in filter(world.branch.has, list_own(world, world.name)):
-        world.rest.run("DELETE", f"/snapshots/{row['id']}/").require_success()
+        path = f"/snapshots/{row['id']}/?accept=base_snapshot"
+        world.rest.run("DELETE", path).require_success()
 
 
 def confirm(world: World, path: str, body: dict[str, Any], **how: Any) -> Outcome:
@@ -165,6 +203,7 @@ def confirm(world: World, path: str, body: dict[str, Any], **how: Any) -> Outcom
     then repeated with `raise_revision` off, which is also recorded in `body`.
     """
     body["confirm"] = world.name
+    body["accept"] = sorted({*body.get("accept", ()), *_IN_PLACE_WARNINGS})
     if not world.host.can_raise_revision and body.get("raise_revision", True):
         outcome = world.rest.run("POST", path, body)
         if (outcome.state, outcome.code) != ("rejected", "cannot_raise_revision"):
@@ -277,7 +316,7 @@ def _restore_as_new(world: World, source: Snapshot) -> str:
 
 def _build_new_body(world: World, name: str) -> dict[str, Any]:
     kept = {} if world.host.can_raise_revision else {"raise_revision": False}
-    return {"name": name, "accept": ["size_even", *world.host.warnings], **kept}
+    return {"name": name, "accept": list_new_cluster_warnings(world), **kept}
 
 
 def _require_raised_revision(world: World, endpoint: Endpoint) -> None:
