@@ -41,8 +41,11 @@ def snapshot(shop, settings, tmp_path):
     return store_snapshot(tmp_path, database("3.6-login"), authentication=True, **known)
 
 
-def advisory(problems):
-    return {p.code: p.text.params.get("names") for p in problems if p.is_advisory}
+def warnings(problems):
+    about_users = (p for p in problems if p.code.startswith(("users_", "enables_")))
+    return {
+        p.code: p.text.params.get("names") for p in about_users if p.needs_acceptance
+    }
 
 
 def test_the_users_are_read_from_the_file(snapshot, tmp_path):
@@ -65,15 +68,15 @@ def test_each_way_to_restore_lists_the_users(shop, snapshot):
         undo_problems("shop"),
         preview_recovery("shop").problems,
     ):
-        assert advisory(problems)["users_lose_access"] == "new"
-        assert "users_return" not in advisory(problems)
+        assert warnings(problems)["users_lose_access"] == "new"
+        assert "users_return" not in warnings(problems)
 
 
 def test_users_that_were_read_before_the_snapshot_are_not_compared(shop, snapshot):
     seen_at = snapshot.taken_at - timedelta(minutes=1)
     AuthObservation.objects.update(state=AuthState().as_json(), seen_at=seen_at)
 
-    assert list(advisory(in_place_problems(shop, snapshot))) == ["users_not_compared"]
+    assert list(warnings(in_place_problems(shop, snapshot))) == ["users_not_compared"]
 
 
 def test_a_comparison_with_users_that_cannot_be_read_now_gives_their_age(
@@ -91,7 +94,7 @@ def test_a_password_that_was_changed_since_is_listed(shop, snapshot):
     text = AuthEvent.describe(call) | {"text": "Any wording"}
     shop.auth_events.create(text=text, at=snapshot.taken_at + timedelta(minutes=1))
 
-    assert advisory(in_place_problems(shop, snapshot)) == {
+    assert warnings(in_place_problems(shop, snapshot)) == {
         "users_lose_access": "root, new",
         "users_return": "root",
     }
@@ -110,7 +113,7 @@ def test_a_password_change_is_ordered_within_the_snapshots_second(
     changed = snapshot.taken_at + timedelta(milliseconds=milliseconds)
     shop.auth_events.create(text=text.as_json(), at=changed)
 
-    assert ("users_return" in advisory(in_place_problems(shop, snapshot))) == is_listed
+    assert ("users_return" in warnings(in_place_problems(shop, snapshot))) == is_listed
 
 
 def test_turning_authentication_on_is_named(shop, snapshot):
@@ -118,7 +121,7 @@ def test_turning_authentication_on_is_named(shop, snapshot):
 
     found = in_place_problems(Cluster.objects.get(), snapshot)
 
-    assert list(advisory(found)) == ["enables_authentication"]
+    assert list(warnings(found)) == ["enables_authentication"]
 
 
 @pytest.mark.parametrize("content", [None, b"", b"no database"])
@@ -128,4 +131,4 @@ def test_an_unreadable_file_is_not_passed_over(shop, snapshot, tmp_path, content
     if content is not None:
         file.write_bytes(content)
 
-    assert list(advisory(in_place_problems(shop, snapshot))) == ["users_not_compared"]
+    assert list(warnings(in_place_problems(shop, snapshot))) == ["users_not_compared"]

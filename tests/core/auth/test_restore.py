@@ -29,7 +29,7 @@ def state(*, enabled=True, **users):
 def listed(now, then, certificates=(), new_passwords=()):
     clients = Clients(tls=TlsMode.ON, names=certificates)
     found = list(restore_warnings(now, then, clients, new_passwords))
-    assert all(each.is_advisory for each in found)
+    assert all(each.needs_acceptance for each in found)
     return {each.code: each.text.params["names"] for each in found}
 
 

@@ -25,7 +25,7 @@ NOW = datetime(2027, 1, 1, tzinfo=UTC).timestamp()
 
 
 def parse(address, secret_key=KEY, **more):
-    values = {"name": "a", "access_key": "", "passphrase": "", **more}
+    values = {"name": "a", "access_key": "", "passphrase": "a long one", **more}
     request = parse_request(
         build_destination_request(
             values | {"address": address, "secret_key": secret_key}

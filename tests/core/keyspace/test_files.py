@@ -187,10 +187,10 @@ def read_doubts(content):
         ),
     ],
 )
-def test_a_doubt_is_named_and_advisory(content, message):
+def test_a_doubt_is_named_and_advisory_unless_keys_are_missing(content, message):
     (problem,) = read_doubts(content)
     assert message in str(problem.text)
-    assert problem.is_advisory
+    assert problem.is_advisory == (problem.code != "file_incomplete")
 
 
 def test_a_shell_s_error_is_refused_but_an_export_of_such_values_has_no_doubt():
