@@ -48,8 +48,8 @@ def credentials_required_error() -> BackendError:
         code=CREDENTIALS_REQUIRED,
         advice=say(
             "Set the etcd credentials on the cluster's page or with etcdpanel auth "
-            "set-credentials. Or take the snapshot yourself: etcdctl --user root "
-            "snapshot save FILE"
+            "set-credentials CLUSTER. Or take the snapshot yourself (etcdctl --user "
+            "root snapshot save FILE)."
         ),
     )
 
@@ -82,5 +82,6 @@ def missing_root_role_error(login: EtcdLogin) -> BackendError:
 
 CHANGE_CREDENTIALS_ADVICE: Text = say(
     "Set the current credentials on the cluster's page or with etcdpanel auth "
-    "set-credentials. After a restore, users and passwords are those of the snapshot."
+    "set-credentials CLUSTER. After a restore, users and passwords are those of the "
+    "snapshot."
 )

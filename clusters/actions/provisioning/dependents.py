@@ -12,6 +12,7 @@ from clusters.core.errors import PanelError, Problem
 from clusters.core.health.lost_data import OTHER_HOME
 from clusters.core.keyspace.wire import from_wire
 from clusters.core.provisioning.dependents import (
+    CERTIFICATES_END,
     FIND_DEPENDENTS,
     Dependent,
     dependent_problems,
@@ -20,6 +21,8 @@ from clusters.core.provisioning.dependents import (
 from clusters.core.spec import HostKind
 from clusters.live_reads.reader import LiveReader, Read
 from clusters.models import Cluster, Installation, Member
+from clusters.models.auth import known_clients
+from clusters.queries.backups.destinations import clusters_without_key_copy
 from clusters.queries.exports import Export, export_cluster
 
 
@@ -52,7 +55,17 @@ def preview_delete_problems_of(
     for cluster in clusters:
         if names := [name for pk, name in found_names if pk == cluster.pk]:
             problems[cluster].append(other_home_problem(names))
+        if _loses_certificates(cluster):
+            problems[cluster].append(CERTIFICATES_END)
     return problems
+
+
+def _loses_certificates(cluster: Cluster) -> bool:
+    if not (cluster.is_managed and cluster.tls):
+        return False
+    clients = known_clients(cluster)
+    is_used = clients.names or clients.gateway_names
+    return bool(is_used and clusters_without_key_copy(cluster.name))
 
 
 def export_for_clients(actor: Actor, name: str, format_name: str) -> Export:

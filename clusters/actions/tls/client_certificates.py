@@ -13,7 +13,8 @@ from clusters.actions.lookup import cluster_not_found_error, find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.actions.tls.delivery import request_delivery
-from clusters.core.errors import ConflictError, SpecError
+from clusters.core.auth.state import ROOT, AuthState
+from clusters.core.errors import ConflictError, SpecError, field_error
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import (
     DEFAULT_DAYS,
@@ -22,11 +23,12 @@ from clusters.core.tls.client_certificates import (
     trusted_by_any,
     validate_request,
 )
+from clusters.core.tls.temporary_certificates import LOCAL_NAME
 from clusters.models import CertificateAuthority, ClientCertificate, Cluster
 from clusters.models.certificate import TlsKeysLostError
 from clusters.models.tls.authorities import signing_pair
 from clusters.queries.advisory import report_advisory
-from clusters.queries.authentication import is_auth_enabled
+from clusters.queries.authentication import is_auth_enabled, last_known_auth
 from clusters.queries.health.superseded import find_revocation_warning
 from clusters.queries.tls.certificate_access import find_certificate_warnings
 from clusters.queries.tls.client_certificates import (
@@ -63,12 +65,20 @@ def issue_certificate(
     if is_auth_enabled(cluster_name):
         # The last known state: issuing must work without a worker or a quorum.
         read_unknown_auth(actor, cluster_name)
+        _refuse_panel_user(cluster_name, "" if for_gateway else name)
         report_advisory(
             find_certificate_warnings(cluster_name, name, for_gateway=for_gateway)
         )
     return sign_certificate(
         actor, cluster_name, name, for_gateway=for_gateway, days=days
     )
+
+
+def _refuse_panel_user(cluster_name: str, name: str) -> None:
+    state, _seen_at = last_known_auth(cluster_name) or (AuthState(), None)
+    if name == LOCAL_NAME and ROOT in state.users.get(name, ()):
+        text = say("The name {name} is reserved for the panel's own user.", name=name)
+        raise field_error("name", "name_reserved", text)
 
 
 def sign_certificate(

@@ -313,12 +313,12 @@ def _loopback_note(notes: ImportNotes) -> Text:
     if notes.capabilities.networks:
         return say(
             "Ports will be published only on {address}, not on every address of the "
-            "host, because there is no TLS and no authentication.",
+            "host, because there is no TLS.",
             address=LOOPBACK,
         )
     return say(
         "Members listen only on {address}, not on every address of the host, because "
-        "there is no TLS and no authentication.",
+        "there is no TLS.",
         address=LOOPBACK,
     )
 

@@ -18,6 +18,15 @@ DATA_USED_ELSEWHERE = "data_used_elsewhere"
 DISCONNECT = "disconnect"
 _MAX_NAMES = 20
 
+CERTIFICATES_END = advisory_problem(
+    "accept",
+    "certificates_end",
+    say(
+        "The delete removes the CA keys, and no destination has them. If you restore "
+        "this cluster later, each client needs a new certificate."
+    ),
+)
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Dependent:

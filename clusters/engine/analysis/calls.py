@@ -53,7 +53,7 @@ def to_gap(part: str, cluster: Cluster, error: PanelError) -> Gap:
     if error.code in {CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED}:
         set_credentials = say(
             "Set the etcd credentials on the cluster's page or with etcdpanel auth "
-            "set-credentials."
+            "set-credentials CLUSTER."
         )
         advice = set_credentials if cluster.is_managed else CHANGE_CREDENTIALS
     elif error.code == RESPONSE_TOO_LARGE and part == "writes":

@@ -189,6 +189,7 @@ def _build_manifest(
         etcd_version=spec.version,
         authentication=False,
         create=build_create_body(spec),
+        ports=[[voter.client_port, voter.peer_port] for voter in spec.voters],
         operation=job.operation,
         reason=reason,
         expires_at=find_expiry(job),

@@ -50,7 +50,7 @@ from clusters.queries.backups.dry_runs import restore_notes
 from clusters.queries.backups.external import manual_restore_error
 from clusters.queries.backups.point_in_time_checks import check_as_new
 from clusters.queries.backups.restore_preview import RestorePreview, preview_restore
-from clusters.queries.backups.restore_tls import tls_of_request
+from clusters.queries.backups.restore_tls import needs_password, tls_of_request
 from clusters.queries.backups.restore_validation import snapshot_cluster
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.lookup import find_snapshot_to_restore
@@ -230,6 +230,8 @@ class Command(RestoreCommand):
             if args.json:
                 self.print_json(asdict(preview))
             self._describe(args, preview)
+            for line in () if args.json else plan_lines((), ()):
+                self.print_line(line)
             return ExitCode.DONE
         operation = with_accepted_warnings(
             self,
@@ -250,9 +252,9 @@ class Command(RestoreCommand):
         self, args: Namespace, operation: Operation, snapshot: UUID | str
     ) -> None:
         request = ClusterRequest.from_json(operation.request)
-        if request.tls and not args.json:
-            tls = tls_of_request(get_snapshot(snapshot), request)
-            self.print_line(translate(tls.reason))
+        row = get_snapshot(snapshot)
+        if (request.tls or needs_password(row)) and not args.json:
+            self.print_line(translate(tls_of_request(row, request).reason))
 
     def _lead_with_new_keys(self, args: Namespace, keys: int | None) -> None:
         self.lead_with_keys(args, None, keys, describe_new_cluster_keys(keys))
