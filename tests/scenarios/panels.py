@@ -124,8 +124,10 @@ class PanelClient:
         return answer["operation"]
 
     def delete(self, name: str) -> str:
+        """Delete or disconnect it, whatever data only it has."""
+        accept = "late_writes_uncopied,late_users_uncopied"
         status, answer = self.ask(
-            "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=false"
+            "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=false&accept={accept}"
         )
         assert status == 202, answer
         return answer["operation"]

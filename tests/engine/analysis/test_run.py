@@ -514,7 +514,9 @@ def test_a_snapshot_of_an_analysis_is_no_backup(cluster, finish):
     assert not list(newer_data_warnings(snapshot))
     actions.pin_snapshot(ACTOR, snapshot.pk, pinned=True)
     assert list(pending_uploads(destination)) == [snapshot]
-    restore = actions.restore_in_place(ACTOR, snapshot.pk, confirm="a")
+    restore = actions.restore_in_place(
+        ACTOR, snapshot.pk, confirm="a", accept=["empties_cluster"]
+    )
     assert finish(restore).state == "succeeded"
 
 

@@ -5,7 +5,7 @@ from django.apps import apps
 
 from clusters import actions
 from clusters.actions.authentication import read_auth
-from clusters.core.errors import SpecError, Unavailable
+from clusters.core.errors import ConflictError, Unavailable
 from clusters.core.text import quote
 from clusters.etcd.fake_auth_store import FakeAuthStore
 from clusters.models import Cluster, Operation
@@ -85,10 +85,10 @@ def test_a_retry_after_a_rollback_does_not_drop_it(finish, django_user_model):
     actions.cancel_operation(ACTOR, operation.pk)
     finish(operation)
 
-    with pytest.raises(SpecError) as refused:
+    with pytest.raises(ConflictError) as refused:
         actions.retry_operation(ACTOR, operation.pk)
 
-    assert [problem.code for problem in refused.value.problems] == [CODE]
+    assert refused.value.code == CODE
     visitor = Visitor(django_user_model.objects.create_user("sam"))
     page = visitor.get(f"/operations/{operation.pk}/")
     assert "Import the file again" in page.text

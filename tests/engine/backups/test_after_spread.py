@@ -3,6 +3,7 @@
 import pytest
 
 from clusters import actions, queries
+from clusters.core.health.superseded import MAY_SERVE
 from clusters.engine import wiring
 from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Host, Snapshot
@@ -84,7 +85,7 @@ def test_a_restore_from_before_the_spread_is_undone(snapshot, finish, source):
 def test_a_recovery_uses_the_survivor(snapshot, spread, world, finish, lost, after):
     lose(world, *lost)
 
-    done = finish(actions.recover_cluster(ACTOR, "a", confirm="a"))
+    done = finish(actions.recover_cluster(ACTOR, "a", confirm="a", accept=[MAY_SERVE]))
 
     assert done.state == "succeeded", done
     assert_serves(snapshot.revision + 3, *after)
@@ -96,7 +97,7 @@ def test_a_recovery_without_a_survivor_uses_the_snapshot(
     lose(world, *THREE)
     assert queries.preview_recovery("a").lost.startswith("3 writes are missing")
 
-    accept = ["from_snapshot"]
+    accept = ["from_snapshot", MAY_SERVE]
     done = finish(actions.recover_cluster(ACTOR, "a", confirm="a", accept=accept))
 
     assert done.state == "succeeded", done
@@ -110,7 +111,7 @@ def test_a_recovery_onto_one_host_advises_a_spread(snapshot, spread, world, fini
     assert "shared_host" in {rule.code for rule in checkup_report("a").passed}
     lose(world, "m2", "m3", "m4", "m5", "m6")
 
-    done = finish(actions.recover_cluster(ACTOR, "a", confirm="a"))
+    done = finish(actions.recover_cluster(ACTOR, "a", confirm="a", accept=[MAY_SERVE]))
 
     assert done.explanation.endswith("run etcdpanel cluster spread a."), done
     for host in ("m4", "m5"):  # with two hosts, one still has the quorum

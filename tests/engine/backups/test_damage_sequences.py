@@ -37,12 +37,12 @@ from clusters.models import (
 )
 from clusters.models.change_log import load_window
 from clusters.queries.advice.backups import load_backups, load_offsite
-from clusters.queries.advisory import collect_advisory
 from clusters.queries.backups.destination_repair import (
     destination_repair,
     list_next_commands,
 )
 from clusters.queries.backups.restore_preview import preview_restore
+from clusters.queries.backups.stored_data import snapshot_warnings
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.lookup import find_snapshot
 from tests.engine.backups.stored_files import (
@@ -223,7 +223,9 @@ class Story(StoryPanel):
     def add_again(self, folder=None):
         key = Destination.objects.get().secrets.identity
         at_risk = DestinationFiles(self.vault).list_opened_only_by(key)
-        actions.remove_destination(ACTOR, "vault", confirm="vault")
+        actions.remove_destination(
+            ACTOR, "vault", confirm="vault", accept=["only_copies"]
+        )
         kept = {one.identity for one in KeptKey.load_all()}
         assert key in kept or not at_risk, f"the only key of {at_risk} is discarded"
         self.vault = folder or self.vault
@@ -236,21 +238,21 @@ class Story(StoryPanel):
         with self.as_new_panel():
             if Destination.objects.get().code or not Snapshot.objects.exists():
                 return
-            with collect_advisory() as warnings:
-                try:
-                    chosen = find_snapshot("a")
-                    preview_restore(
-                        chosen,
-                        "b",
-                        hosts=("world",),
-                        accept=(),
-                        settings=RestoreSettings(),
-                    )
-                except PanelError:
-                    snapshots = (one for one in self.originals if one.is_snapshot)
-                    assert not any(map(stored.can_restore, snapshots))
-                    return
-            row = Snapshot.objects.get(pk=chosen)
+            try:
+                chosen = find_snapshot("a")
+                row = Snapshot.objects.get(pk=chosen)
+                warnings = list(snapshot_warnings(row))
+                preview_restore(
+                    chosen,
+                    "b",
+                    hosts=("world",),
+                    accept=[one.code for one in warnings],
+                    settings=RestoreSettings(),
+                )
+            except PanelError:
+                snapshots = (one for one in self.originals if one.is_snapshot)
+                assert not any(map(stored.can_restore, snapshots))
+                return
         (original,) = (one for one in self.originals if one.path == f"{row.key}.db")
         assert stored.can_restore(original, self.changed)
         if newer := {r for r in stored.list_revisions() if r > row.revision}:

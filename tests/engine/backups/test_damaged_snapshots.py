@@ -132,7 +132,11 @@ def test_a_restore_waits_for_the_copy_of_a_damaged_file(
         flip_byte(data_file(folder))
     monkeypatch.setattr(restore, "start_downloads", sync_destinations)
 
-    done = finish(actions.restore_in_place(ACTOR, taken.pk, confirm="a"))
+    done = finish(
+        actions.restore_in_place(
+            ACTOR, taken.pk, confirm="a", accept=["empties_cluster"]
+        )
+    )
 
     assert (done.state == "succeeded") != is_copy_damaged
     if is_copy_damaged:
@@ -168,7 +172,9 @@ def test_a_damaged_file_is_not_sent_again_while_its_copy_is_awaited(
     started = (
         actions.verify_snapshot(ACTOR, taken.pk)
         if verb == "try_snapshot"
-        else actions.restore_in_place(ACTOR, taken.pk, confirm="a")
+        else actions.restore_in_place(
+            ACTOR, taken.pk, confirm="a", accept=["empties_cluster"]
+        )
     )
 
     assert finish(started).state == "succeeded"
@@ -195,7 +201,11 @@ def test_a_damaged_manifest_is_written_again(take, add, home, finish, is_copied_
         sync_destinations()
         assert row().places == ("nas",)
 
-    done = finish(actions.restore_in_place(ACTOR, taken.pk, confirm="a"))
+    done = finish(
+        actions.restore_in_place(
+            ACTOR, taken.pk, confirm="a", accept=["empties_cluster"]
+        )
+    )
 
     assert done.state == "succeeded"
     assert json.loads(manifest.read_text())["sha256"] == taken.manifest["sha256"]

@@ -9,11 +9,11 @@ from django.utils import timezone
 
 from clusters.actions.external import migrated_source
 from clusters.actions.migration import late_writes
+from clusters.core.errors import SpecError
 from clusters.core.migration.results import CopyOutcome
 from clusters.engine.worker_requests import get_pending_requests
 from clusters.live_reads.errors import no_worker_error
 from clusters.models import AuditEntry, WorkerRequest
-from clusters.queries.advisory import collect_advisory
 from tests.engine.conftest import ACTOR
 from tests.support import builders
 from tests.web.migration.rows import store_migration, store_source
@@ -33,10 +33,10 @@ def test_a_failed_user_check_does_not_call_the_source_unreadable(monkeypatch):
     result, fail = {"auth_revision": 5}, Mock(side_effect=no_worker_error())
     monkeypatch.setattr(migrated_source, "read_cut_over_result", lambda *_: result)
     monkeypatch.setattr(migrated_source, "request_once", fail)
-    with collect_advisory() as warnings:
+    with pytest.raises(SpecError) as refused:
         migrated_source.warn_of_uncopied_writes(ACTOR, "old", ())
 
-    assert [one.code for one in warnings] == ["late_users_uncopied"]
+    assert [one.code for one in refused.value.problems] == ["late_users_uncopied"]
 
 
 def test_a_long_copy_has_one_audit_entry(monkeypatch):
