@@ -44,11 +44,15 @@ def test_a_dry_run_shows_the_recovery_and_changes_nothing(api, lost):
         (False, "m1"),
     ]
     assert plan["members"][1]["endpoint"] == "10.0.0.4:20001"
-    assert (plan["unreachable_hosts"], plan["errors"]) == (["m2", "m3"], {})
+    assert (plan["unreachable_hosts"], list(plan["errors"])) == (["m2", "m3"], ["name"])
+    (warning,) = plan["errors"]["name"]
+    assert (warning["code"], warning["can_accept"]) == ("superseded_may_serve", True)
     assert "may still form a quorum" in plan["risk"]
     assert not Operation.objects.exists()
-    assert api.post(RECOVER, {"confirm": "a", "shown": "etcd2"}).status_code == 409
     body = {"confirm": "a", "shown": plan["fingerprint"]}
+    assert api.post(RECOVER, body).json()["code"] == "superseded_may_serve"
+    body["accept"] = ["superseded_may_serve"]
+    assert api.post(RECOVER, body | {"shown": "etcd2"}).status_code == 409
     assert api.post(RECOVER, body).status_code == 202
 
 

@@ -56,9 +56,12 @@ def test_ignored_delta_snapshots_are_named(api):
         archive.writestr("v2/Full-00000000-00000040-1.gz", gzip.compress(sample()))
         archive.writestr("v2/Incr-00000041-00000041-2.gz", gzip.compress(b"[]"))
     response = api.post("/snapshots/", content.getvalue())
-    (warning,) = response.json()["warnings"]
-    assert (response.status_code, warning["code"]) == (201, "files_ignored")
+    (warning,) = response.json()["errors"]["file"]
+    assert (response.status_code, warning["code"]) == (400, "files_ignored")
     assert "v2/Incr-00000041-00000041-2.gz. The Incr- files" in warning["message"]
+    assert not Snapshot.objects.exists()
+    accepted = api.post("/snapshots/?accept=files_ignored", content.getvalue())
+    assert accepted.status_code == 201
 
 
 def test_viewer_cannot_upload(api, user):

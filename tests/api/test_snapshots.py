@@ -99,7 +99,9 @@ def test_the_schedule_is_shown_and_changed(api, home, docker):
     assert "2026-12-01 00:00" in found["message"]
     agreed = {"hourly": 1, "accept": ["snapshots_go"]}
     assert api.send("PATCH", path, agreed).json()["hourly"] == 1
-    assert api.send("PATCH", path, {"hours": None}).json()["hours"] is None
+    assert api.send("PATCH", path, {"hours": None}).json()["code"] == "less_protection"
+    off = {"hours": None, "accept": ["less_protection"]}
+    assert api.send("PATCH", path, off).json()["hours"] is None
 
 
 def test_snapshot_can_be_verified_and_restored(api, home, docker):
@@ -114,6 +116,9 @@ def test_snapshot_can_be_verified_and_restored(api, home, docker):
     assert refused.status_code == 400
     assert list(refused.json()["errors"]) == ["confirm"]
     body = {"in_place": True, "confirm": "a"}
+    warned = api.post(f"/snapshots/{row.pk}/restore/", body)
+    assert (warned.status_code, warned.json()["code"]) == (400, "empties_cluster")
+    body["accept"] = ["empties_cluster"]
     assert api.post(f"/snapshots/{row.pk}/restore/", body).status_code == 202
     undone = api.post("/clusters/a/undo-restore/", {"confirm": "a"})
     assert undone.json()["code"] == "nothing_to_undo"

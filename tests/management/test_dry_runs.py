@@ -12,6 +12,7 @@ from tests.api.conftest import ApiClient
 from tests.engine.backups.test_restore import lose_members, write_keys
 
 IN_PLACE = ("restore_cluster", "a", "--in-place")
+ACCEPT = {"accept": ["empties_cluster"]}
 
 
 @pytest.fixture
@@ -42,15 +43,18 @@ def test_a_restore_runs_the_steps_of_its_dry_run(manage, read_only_api):
     shown = manage(*IN_PLACE, "--dry-run")
     plan = manage(*IN_PLACE, "--dry-run", "--json").json()
     path = f"/snapshots/{Snapshot.objects.get().pk}/restore/?dry_run=true"
-    answer = read_only_api.post(path, {"in_place": True}).json()
+    answer = read_only_api.post(path, {"in_place": True} | ACCEPT).json()
 
-    assert (shown.code, shown.err.partition(":")[0]) == (0, "Warning (empties_cluster)")
+    assert (shown.code, shown.err) == (0, "")
+    assert "To accept this, add: --accept empties_cluster" in shown.out
     assert "at the last health check: 5." in shown.out
     assert ". Restore the data of etcd1\n" in shown.out
     assert (answer["lost_revisions"], answer["errors"]) == (5, {})
     assert answer["steps"] == plan["steps"]
     assert not Operation.objects.filter(kind="restore").exists()
-    assert manage(*IN_PLACE, "--confirm", "a", "--wait").code == 0
+    confirmed = (*IN_PLACE, "--confirm", "a", "--wait")
+    assert manage(*confirmed).code == 2
+    assert manage(*confirmed, "--accept", "empties_cluster").code == 0
     assert planned(plan) == steps_of("restore")
 
 
@@ -63,6 +67,10 @@ def test_a_viewer_previews_a_moment_but_cannot_restore_it(path, body):
     api = ApiClient(actions.create_token("vic", "test"))
     path = f"/clusters/a/{path}/"
     body = {"revision": Snapshot.objects.get().revision, **body}
+    if "in_place" in body:
+        refused = api.post(f"{path}?dry_run=true", body)
+        assert refused.json()["code"] == "empties_cluster"
+        body |= ACCEPT
     answer = api.post(f"{path}?dry_run=true", body)
     assert (answer.status_code, answer.json().get("revision")) == (
         200,

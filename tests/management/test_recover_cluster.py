@@ -23,12 +23,13 @@ def away(create, worker, manage, world, settings, tmp_path):
         yield
 
 
-OLD_QUORUM = (
-    "Warning (superseded_may_serve): Unless the members on world are off, clients can "
-    "write to two clusters. The panel warns of them until it has disabled them, or you "
-    "remove their hosts.\n"
-    "Warning (empties_cluster): This data has no keys, so a would be empty.\n"
-)
+WARNINGS = {
+    "superseded_may_serve": (
+        "Unless the members on world are off, clients can write to two clusters. The "
+        "panel warns of them until it has disabled them, or you remove their hosts."
+    ),
+    "empties_cluster": "This data has no keys, so a would be empty.",
+}
 
 
 def test_recovery_moves_to_another_host_once_accepted(away, manage):
@@ -37,8 +38,13 @@ def test_recovery_moves_to_another_host_once_accepted(away, manage):
     assert "world is unreachable: etcd1 moves to other." in refused.out
     assert "Recovery would use the newest snapshot" in refused.err
     accept = ("--accept", "from_snapshot")
+    warned = manage("recover_cluster", "a", "--confirm", "a", "--wait", *accept)
+    assert warned.code == 2
+    for code, text in WARNINGS.items():
+        assert text in warned.err
+        accept += ("--accept", code)
     done = manage("recover_cluster", "a", "--confirm", "a", "--wait", *accept)
-    assert (done.code, done.err) == (0, OLD_QUORUM)
+    assert (done.code, done.err) == (0, "")
     assert "a is serving again." in done.out
     assert "All members now serve the snapshot of " in done.out
     assert (
@@ -49,7 +55,9 @@ def test_recovery_moves_to_another_host_once_accepted(away, manage):
 
 def test_dry_run_prints_the_plan_and_changes_nothing(away, manage):
     shown = manage("recover_cluster", "a", "--dry-run")
-    assert (shown.code, shown.err) == (0, OLD_QUORUM)
+    assert (shown.code, shown.err) == (0, "")
+    for code, text in WARNINGS.items():
+        assert f"{code}: {text}\n  To accept this, add: --accept {code}" in shown.out
     assert "world is unreachable: etcd1 moves to other." in shown.out
     assert shown.out.startswith("The current number of keys is unknown; 0 afterwards.")
     assert "The old members on world may still form a quorum" in shown.out
@@ -58,7 +66,8 @@ def test_dry_run_prints_the_plan_and_changes_nothing(away, manage):
     assert "Old data is kept for 7 days." in shown.out
     refused = manage("recover_cluster", "a", "--dry-run", "--json", "--hosts", "no")
     assert refused.code == 2
-    assert refused.json()["problems"][-1]["code"] == "host_unknown"
+    errors = [one for one in refused.json()["problems"] if not one["can_accept"]]
+    assert [error["code"] for error in errors] == ["host_unknown"]
     assert not Operation.objects.filter(kind="recover").exists()
 
 

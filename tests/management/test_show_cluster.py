@@ -12,7 +12,7 @@ from clusters.models import Cluster, Observation
 
 @pytest.fixture
 def running(create, worker):
-    assert create("--wait", "--token", "etcd-cluster").code == 0
+    assert create("--wait", "--no-tls", "--token", "etcd-cluster").code == 0
 
 
 def test_output_has_the_health_summary_and_members(manage, running):
@@ -42,6 +42,13 @@ def test_the_etcdctl_line_needs_no_etcdctl_on_the_path(manage, running, monkeypa
     assert version.startswith(b"etcdctl version")
     as_json = manage("show_cluster", "a", "--json").json()
     assert as_json["etcdctl"].startswith("etcdctl --endpoints=")
+
+
+def test_the_etcdctl_line_of_a_cluster_with_tls_needs_no_files(manage, create, worker):
+    assert create("--wait").code == 0
+    lines = manage("show_cluster", "a").out.splitlines()
+    assert "Connections: mutual TLS" in lines
+    assert "etcdpanel etcdctl a member list -w table" in lines
 
 
 def test_columns_are_aligned(manage, running):

@@ -76,7 +76,10 @@ def test_schedule_is_shown_and_changed(manage, home):
     assert done.out.startswith("A snapshot is taken every 2 h.")
     wrong = manage("schedule_snapshots", "a", "--every", "5000")
     assert (wrong.code, wrong.err) == (2, "hours: Choose from 1 to 720 hours.\n")
-    off = manage("schedule_snapshots", "a", "--every", "never", "--json")
+    never = ("schedule_snapshots", "a", "--every", "never")
+    refused = manage(*never)
+    assert (refused.code, "--accept less_protection" in refused.err) == (2, True)
+    off = manage(*never, "--accept", "less_protection", "--json")
     assert off.json()["hours"] is None
 
 
@@ -91,11 +94,14 @@ def test_snapshot_is_verified_restored_and_undone(manage, create, home, worker):
     refused = manage("restore_cluster", "a", "--in-place")
     assert refused.code == 2
     assert refused.err.startswith("confirm: Type a to confirm")
-    done = manage("restore_cluster", "a", "--in-place", "--confirm", "a", "--wait")
+    warned = manage("restore_cluster", "a", "--in-place", "--confirm", "a")
+    assert (warned.code, "--accept empties_cluster" in warned.err) == (2, True)
+    agreed = ("--confirm", "a", "--accept", "empties_cluster", "--wait")
+    done = manage("restore_cluster", "a", "--in-place", *agreed)
     assert "a serves the data of the snapshot." in done.out
-    back = manage("undo_restore", "a", "--confirm", "a", "--wait")
+    back = manage("undo_restore", "a", *agreed)
     assert "a serves the pre-restore data again." in back.out
-    again = manage("undo_restore", "a", "--confirm", "a", "--wait")
+    again = manage("undo_restore", "a", *agreed)
     assert "a serves the restored data again." in again.out
 
 

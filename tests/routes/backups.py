@@ -11,9 +11,8 @@ from tests.routes.rows import (  # isort: skip
 )
 from tests.support.etcd_files.samples import sample
 
-_ACCEPT = {"accept": ["disables_authentication"]}
-_ON_PAGES = {"accept": [*_ACCEPT["accept"], "empties_cluster"]}
-_IN_PLACE = {"way": "in_place", "confirm": "a", **_ON_PAGES}
+_ACCEPT = {"accept": ["disables_authentication", "empties_cluster"]}
+_IN_PLACE = {"way": "in_place", "confirm": "a", **_ACCEPT}
 _FILE = ContentFile(sample(), "b.db")
 
 row = section(CLUSTER_PAGE, external=External.WORKS)
@@ -34,7 +33,7 @@ row("restore-keys/",
         query="?prefix=a&snapshot={snapshot_id}"))
 row("restore-keys/diff/", get(OPERATOR))
 row("undo-restore/",
-    form(OPERATOR, "cluster.undo_restore", _ON_PAGES, prepare=given.restored),
+    form(OPERATOR, "cluster.undo_restore", _ACCEPT, prepare=given.restored),
     external=External.NOT_MANAGED)
 row("recover/", form(OPERATOR, "cluster.recover", prepare=given.without_quorum),
     external=External.NOT_MANAGED)

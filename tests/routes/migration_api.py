@@ -21,7 +21,8 @@ _OVERWRITE = {"key": "/a", "decision": "overwrite", "fingerprint": "9-1000-0"}
 
 row = section(f"{CLUSTER_API}migration/", token=Token.REFUSED, external=External.WORKS)
 row("", get(VIEWER, token=Token.TARGET),
-    delete(OPERATOR, "migration.end", prepare=_finished))
+    delete(OPERATOR, "migration.end", query="?accept=late_writes_uncopied",
+        prepare=_finished))
 row("target/", get(VIEWER), token=Token.TARGET)
 row("rehearsal/",
     post(OPERATOR, "migration.rehearse", {"to": "a"}, prepare=given.external))

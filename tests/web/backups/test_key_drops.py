@@ -1,5 +1,7 @@
 """Restores and recoveries warn of data from between a drop in keys and their return."""
 
+from itertools import chain
+
 import pytest
 
 from clusters.core.backups.manifest import Manifest
@@ -92,21 +94,30 @@ def test_a_page_restores_the_data_once_the_warning_is_accepted(undone, visitor, 
         ("/clusters/a/recover/", {"confirm": "a", "accept": ["from_snapshot"]}),
     ],
 )
-def test_rest_reports_it_and_uses_the_newest_data(undone, api, path, body, query):
+def test_rest_uses_the_newest_data_once_it_is_accepted(undone, api, path, body, query):
     lose_members(undone.cluster)
-    answer = api.post(path.format(id=undone.dropped.pk) + query, body)
-    assert answer.status_code == (200 if query else 202), answer.json()
-    (message,) = (w["message"] for w in answer.json()["warnings"] if w["code"] == CODE)
+    url = path.format(id=undone.dropped.pk) + query
+    refused = api.post(url, body)
+    has_plan = query and "confirm" in body and "at" not in body
+    assert refused.status_code == (200 if has_plan else 400)
+    errors = chain.from_iterable(refused.json()["errors"].values())
+    (message,) = (error["message"] for error in errors if error["code"] == CODE)
     assert f"Snapshot {str(undone.full.pk)[:8]}" in message
+    assert not Operation.objects.filter(finished_at=None).exists()
+
+    answer = api.post(url, body | {"accept": [*body.get("accept", ()), CODE]})
+    assert answer.status_code == (200 if query else 202), answer.json()
     if not query:
         assert undone.dropped.key in str(Operation.objects.first().request)
 
 
 @pytest.mark.parametrize("way", [("--as", "b"), ("--in-place", "--confirm", "a")])
 @pytest.mark.parametrize("moment", [(), ("--at", "latest")])
-def test_the_command_reports_it_once_and_proceeds(undone, manage, moment, way):
-    done = manage("restore_cluster", "a", *moment, *way)
-    assert (done.code, (done.out + done.err).count(f"({CODE})")) == (0, 1)
+def test_the_command_reports_it_once_and_needs_acceptance(undone, manage, moment, way):
+    refused = manage("restore_cluster", "a", *moment, *way)
+    assert (refused.code, (refused.out + refused.err).count(TEXT)) == (2, 1)
+    assert f"--accept {CODE}" in refused.err
+    assert manage("restore_cluster", "a", *moment, *way, "--accept", CODE).code == 0
 
 
 def test_the_snapshot_from_before_does_not_advise_the_newest_data(undone, visitor):

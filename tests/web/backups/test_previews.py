@@ -80,8 +80,10 @@ class History:
 
     def guards(self, row):
         found = in_place_preview(self.cluster, row, 0).problems
-        assert all(problem.is_advisory for problem in found)
-        return {problem.code for problem in found} - {"newer_data"}
+        guards = [problem for problem in found if problem.code != "newer_data"]
+        assert all(problem.can_accept for problem in found)
+        assert all(problem.needs_acceptance for problem in guards)
+        return {problem.code for problem in guards}
 
 
 @pytest.fixture
@@ -126,19 +128,22 @@ def test_a_count_that_fails_is_unknown(history, visitor, monkeypatch):
     assert checkboxes(page) == ["empties_cluster"]
 
 
-def test_every_dry_run_has_both_numbers_and_only_warns(history, api):
+def test_every_dry_run_has_both_numbers_and_needs_acceptance(history, api):
     history.commit(history.snapshot(2), history.empty, 1)
-    empty = str(history.empty.pk)
+    empty, accept = str(history.empty.pk), {"accept": ["empties_cluster"]}
     for path, body in (
         (f"/snapshots/{empty}/restore/", {"in_place": True}),
         ("/clusters/a/restore/", {"in_place": True, "revision": 1, "snapshot": empty}),
         (UNDO, {}),
     ):
-        answer = api.post(f"{path}?dry_run=true", body).json()
+        errors = api.post(f"{path}?dry_run=true", body).json()["errors"]
+        codes = [one["code"] for field in errors.values() for one in field]
+        assert codes == ["empties_cluster"], path
+        answer = api.post(f"{path}?dry_run=true", body | accept).json()
         assert (answer["keys_now"], answer["keys_afterwards"]) == (413, 0), path
-        assert "empties_cluster" in {one["code"] for one in answer["warnings"]}
         assert not answer.get("errors")
-    assert api.post(UNDO, {"confirm": "a"}).status_code == 202
+    assert api.post(UNDO, {"confirm": "a"}).json()["code"] == "empties_cluster"
+    assert api.post(UNDO, {"confirm": "a"} | accept).status_code == 202
 
 
 @pytest.mark.parametrize("how", [["--dry-run"], ["--confirm", "a"]])
@@ -151,9 +156,13 @@ def test_every_command_begins_with_the_keys(history, manage, way, how):
         "moment": (*restore, "--at-revision", "1"),
         "undo": ("undo_restore", "a"),
     }[way]
+    warned = manage(*command, *how)
+    code, report = (0, warned.out) if "--dry-run" in how else (2, warned.err)
+    assert (warned.code, warned.out.partition("\n")[0]) == (code, LEAD)
+    assert "--accept empties_cluster" in report
+    command += ("--accept", "empties_cluster")
     done = manage(*command, *how)
     assert (done.code, done.out.partition("\n")[0]) == (0, LEAD)
-    assert "Warning (empties_cluster)" in done.err
     assert ("only selects" in done.err) == (way == "moment")
     Operation.objects.filter(finished_at=None).delete()
     answer = manage(*command, *how, "--json").json()

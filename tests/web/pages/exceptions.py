@@ -41,7 +41,6 @@ OPTIONAL_VARIABLES = {
 # Loops whose body never runs.
 EMPTY_LOOPS = {
     "no list of rows, but the messages for one kind of refused input": (
-        "admin/clusters/cluster/delete.html: fields.refusals",
         "clusters/_form_errors.html: differences",
         "clusters/_form_errors.html: proposal.form.non_field_errors",
         "clusters/_plan.html: proposal.form.non_field_errors",

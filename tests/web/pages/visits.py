@@ -202,6 +202,8 @@ def imported_and_connected_clusters(browser, _values):
     ):
         asked = {"name": "new-3", "host": "docker", "compose": file}
         browser.post("/clusters/import/preview/", asked)
+    as_processes = {"name": "new-3", "host": "local-1", "compose": compose()}
+    browser.post("/clusters/import/preview/", as_processes)
     asked = {"name": "new-3", "endpoints": "http://10.0.7.1:2379", "intent": "check"}
     browser.post("/connect-cluster/", asked)
     browser.post("/connect-cluster/", asked | {"metrics_urls": "10.0.7.1:2381"})
@@ -278,7 +280,8 @@ def backups(browser, values):
     browser.post(f"{SHOP}snapshots/point-in-time/", {"revision": 999}, status=None)
     keep_one = {"hours": 1, "hourly": 1, "daily": 0, "weekly": 0}
     browser.post(f"{SHOP}snapshots/schedule/", keep_one, status=None)
-    browser.post(f"{SHOP}snapshots/schedule/", {"hours": 2}, status=INVALID)
+    browser.post(f"{SHOP}snapshots/schedule/", {"hours": ""}, status=INVALID)
+    browser.post(f"{SHOP}snapshots/schedule/", {"hours": 2})
     browser.post(f"{SHOP}snapshots/schedule/", {"hours": 1})
     browser.post("/destinations/new/", {"name": "A B"}, status=INVALID)
     plain = {"name": "b", "address": "/b", "encrypt": "no"}

@@ -145,14 +145,12 @@ def test_an_expiring_ca_is_marked(visitor, demo, days, is_marked):
     assert ("CA expiring" in shown.text) == is_marked
 
 
-@pytest.mark.parametrize("path", [ENABLE, "/clusters/"])
-def test_a_ca_without_key_usage_is_accepted_with_a_warning(
-    admin_client, demo, own_ca, path
+def test_a_new_cluster_takes_a_ca_without_key_usage_with_a_warning(
+    admin_client, demo, own_ca
 ):
     def get_warnings(certificate, key, query):
-        body = {"ca_certificate": certificate, "ca_key": key}
-        body |= {} if path == ENABLE else {"name": "shop", "tls": True}
-        url = f"/api/v1{path}{query}"
+        body = {"name": "shop", "ca_certificate": certificate, "ca_key": key}
+        url = f"/api/v1/clusters/{query}"
         answer = admin_client.post(url, body, content_type="application/json")
         assert answer.status_code in {200, 202}, answer.json()
         return [each["code"] for each in answer.json().get("warnings", ())]
@@ -161,6 +159,24 @@ def test_a_ca_without_key_usage_is_accepted_with_a_warning(
     assert code not in get_warnings(own_ca.certificate, own_ca.key, "?dry_run=true")
     assert code in get_warnings(bare.pem, bare.key, "?dry_run=true")
     assert code in get_warnings(bare.pem, bare.key, "")
+
+
+def test_rest_asks_to_accept_a_ca_without_key_usage(admin_client, demo, own_ca):
+    def enable(certificate, key, query="", **more):
+        body = {"ca_certificate": certificate, "ca_key": key, **more}
+        url = f"/api/v1{ENABLE}{query}"
+        return admin_client.post(url, body, content_type="application/json")
+
+    def get_errors(certificate, key):
+        errors = enable(certificate, key, "?dry_run=true").json()["errors"]
+        return [each["code"] for field in errors.values() for each in field]
+
+    bare, code = authority("Bare", has_key_usage=False), "ca_without_key_usage"
+    assert code not in get_errors(own_ca.certificate, own_ca.key)
+    assert code in get_errors(bare.pem, bare.key)
+    refused = enable(bare.pem, bare.key)
+    assert (refused.status_code, refused.json()["code"]) == (400, code)
+    assert enable(bare.pem, bare.key, accept=[code]).status_code == 202
 
 
 def test_the_page_asks_to_accept_a_ca_without_key_usage(visitor, demo):
