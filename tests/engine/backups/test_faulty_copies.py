@@ -590,7 +590,9 @@ def test_a_snapshot_is_listed_as_damaged_until_its_copy_replaces_it(
     damage_original()
     row = Snapshot.objects.get()
     Destination.objects.update(code="place_unreachable")  # or the restore would wait
-    done = finish(actions.restore_in_place(ACTOR, row.pk, confirm="a"))
+    done = finish(
+        actions.restore_in_place(ACTOR, row.pk, confirm="a", accept=["empties_cluster"])
+    )
     listed = manage("list_snapshots").out
     assert "verification failed" in listed
     assert Snapshot.objects.get(pk=row.pk).proven_at is None

@@ -106,6 +106,11 @@ class LossStory(RecordedStory):
         patch.setattr(segment_copies, "ThreadPoolExecutor", pool)
         for name in ("put", "delete"):
             patch.setattr(obstore, name, partial(self._change, getattr(obstore, name)))
+        stored = destination.SnapshotDestination
+        write = stored._write_small
+        patch.setattr(
+            stored, "_write_small", lambda *given: self._change(write, *given)
+        )
 
     def run(self, step):
         print(f"{step} at {self.history.now - self.clock.start}")  # noqa: T201 (shown with a failure)

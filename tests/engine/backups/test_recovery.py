@@ -4,6 +4,7 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.errors import SpecError
+from clusters.core.health.superseded import MAY_SERVE
 from clusters.core.request import ClusterRequest
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
@@ -59,6 +60,7 @@ def away(cluster, world, other, finish):
 
 
 def recover(finish, accept=("from_snapshot",), **how):
+    accept = (*accept, MAY_SERVE)
     operation = actions.recover_cluster(ACTOR, "a", confirm="a", accept=accept, **how)
     done = finish(operation)
     assert done.state == "succeeded", done
@@ -74,7 +76,8 @@ def test_cluster_on_a_lost_host_is_recovered_on_another(away, finish):
     assert found.lost.startswith("3 writes are missing")
     with pytest.raises(SpecError) as refusal:
         actions.recover_cluster(ACTOR, "a", confirm="a")
-    assert [problem.code for problem in refusal.value.problems] == ["from_snapshot"]
+    codes = [problem.code for problem in refusal.value.problems]
+    assert codes == ["from_snapshot", MAY_SERVE]
     recover(finish)
     assert get_revision("a") == Snapshot.objects.get().revision
     assert queries.cluster_page("a").verdict.state == "healthy"
@@ -133,7 +136,7 @@ def test_failed_recovery_leaves_nothing_on_the_new_host(away, other_world, finis
     for name in ("a-etcd2", "a-etcd3"):
         other_world.die_on_start(name, ["panic: no"], times=1)
     operation = actions.recover_cluster(
-        ACTOR, "a", confirm="a", accept=("from_snapshot",)
+        ACTOR, "a", confirm="a", accept=("from_snapshot", MAY_SERVE)
     )
     assert finish(operation).state == "failed"
     assert other_world.things()["instances"] == before["instances"]
@@ -180,7 +183,9 @@ def test_hosts_are_rejected_if_no_member_moves(cluster, world, other):
         world.remove(f"a-{name}-data")
     sweep.check_clusters()
     with pytest.raises(SpecError) as refusal:
-        actions.recover_cluster(ACTOR, "a", confirm="a", hosts=("other",))
+        actions.recover_cluster(
+            ACTOR, "a", confirm="a", hosts=("other",), accept=[MAY_SERVE]
+        )
     (problem,) = refusal.value.problems
     assert (problem.field, problem.code) == ("hosts", "nobody_moves")
 
@@ -244,7 +249,7 @@ def test_user_can_choose_the_new_hosts(spread, world, finish):
     with pytest.raises(SpecError) as refusal:
         actions.recover_cluster(ACTOR, "a", confirm="a", hosts=("two", "nowhere"))
     codes = [problem.code for problem in refusal.value.problems]
-    assert codes == ["engine_unreachable", "host_unknown"]
+    assert codes == ["engine_unreachable", "host_unknown", MAY_SERVE]
     recover(finish, accept=(), hosts=("four",))
     hosts = Cluster.objects.get().members.values_list("host__name", flat=True)
     assert list(hosts) == ["one", "four", "four"]
@@ -253,7 +258,9 @@ def test_user_can_choose_the_new_hosts(spread, world, finish):
 def test_host_without_the_member_network_is_rejected(spread, world, other, finish):
     lose_machines(world, spread, "two", "three")
     before = world.things()
-    operation = actions.recover_cluster(ACTOR, "a", confirm="a", hosts=("other",))
+    operation = actions.recover_cluster(
+        ACTOR, "a", confirm="a", hosts=("other",), accept=[MAY_SERVE]
+    )
     done = finish(operation)
     assert (done.state, done.code) == ("rejected", "network_absent")
     assert world.things() == before
