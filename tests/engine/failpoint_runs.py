@@ -420,7 +420,9 @@ class FailpointRuns:
                 self.world.remove(f"{name}-{member}")
                 self.world.remove(f"{name}-{member}-data")
             sweep.check_clusters()
-            return actions.recover_cluster(ACTOR, name, confirm=name)
+            return actions.recover_cluster(
+                ACTOR, name, confirm=name, accept=["empties_cluster"]
+            )
         if wanted in {"prove", "restore", "undo"}:
             return self._use_snapshot(name, wanted)
         return self._ask(name, wanted)
@@ -437,14 +439,18 @@ class FailpointRuns:
         taken = Snapshot.objects.get(cluster_uuid=str(cluster.pk))
         if wanted == "prove":
             return actions.verify_snapshot(ACTOR, taken.pk)
-        restore = actions.restore_in_place(ACTOR, taken.pk, confirm=name)
+        restore = actions.restore_in_place(
+            ACTOR, taken.pk, confirm=name, accept=["empties_cluster"]
+        )
         if wanted == "restore":
             return restore
         assert self.finish(restore).state == "succeeded"
         cluster.refresh_from_db()
         del cluster.earlier["snapshot"]  # so that undo must use the volumes
         cluster.save(update_fields=["earlier"])
-        return actions.undo_restore(ACTOR, name, confirm=name)
+        return actions.undo_restore(
+            ACTOR, name, confirm=name, accept=["empties_cluster"]
+        )
 
     def _ask(self, name, wanted):
         if wanted == "align":

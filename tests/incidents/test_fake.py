@@ -33,7 +33,7 @@ OPERATIONS = {
     "rotation": lambda site: site.request_change("rotate_ca"),
     "resize": lambda site: site.request_change("resize", size=5),
     "restore": lambda _site: actions.restore_in_place(
-        ACTOR, Snapshot.objects.first().pk, confirm="a"
+        ACTOR, Snapshot.objects.first().pk, confirm="a", accept=["empties_cluster"]
     ),
 }
 # An incident strikes when the first of these steps is done.

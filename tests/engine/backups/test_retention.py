@@ -160,15 +160,24 @@ def test_a_full_cap_blocks_no_restore_undo_or_recovery(
 ):
     finish(actions.take_snapshot(ACTOR, "a"))
     settings.PANEL_SNAPSHOTS_GB = 0
-    restore = actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a")
+    restore = actions.restore_in_place(
+        ACTOR, Snapshot.objects.get().pk, confirm="a", accept=["empties_cluster"]
+    )
     assert finish(restore).state == "succeeded"
     after_retention(cap=0)
-    assert finish(actions.undo_restore(ACTOR, "a", confirm="a")).state == "succeeded"
+    assert (
+        finish(
+            actions.undo_restore(ACTOR, "a", confirm="a", accept=["empties_cluster"])
+        ).state
+        == "succeeded"
+    )
     actions.set_repair_paused(ACTOR, "a", hands_off=True)
     for name in ("a-etcd1", "a-etcd2"):
         world.remove(name)
     sweep.check_clusters()
-    recovery = actions.recover_cluster(ACTOR, "a", confirm="a", accept=["can_return"])
+    recovery = actions.recover_cluster(
+        ACTOR, "a", confirm="a", accept=["can_return", "empties_cluster"]
+    )
     assert finish(recovery).state == "succeeded"
     reasons = sorted(row.manifest["reason"] for row in after_retention(cap=0))
     assert reasons == ["before_restore", "before_restore", "manual", "recovery"]
@@ -191,7 +200,7 @@ def test_an_older_database_does_not_prune_by_its_rule(stored, change):
     keep_only_the_newest()
     after_retention()
     backup = SnapshotSchedule.objects.get()
-    actions.change_schedule(ACTOR, "a", change)
+    actions.change_schedule(ACTOR, "a", change, accept=["less_protection"])
     rows = {stored(hours) for hours in (0, 2, 4)}
     assert after_retention() == rows
     backup.save()

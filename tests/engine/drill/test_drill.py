@@ -178,7 +178,9 @@ def test_an_error_without_advice_gets_a_next_step(nas, drill, monkeypatch):
 
 def test_a_weekly_drill_waits_for_the_copy_after_a_restore(nas, take, finish):
     set_drill_schedule(ACTOR, "nas", weekly=True)
-    restore = actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a")
+    restore = actions.restore_in_place(
+        ACTOR, Snapshot.objects.get().pk, confirm="a", accept=["empties_cluster"]
+    )
     finish(restore)
     sync_destinations()
     full_check.observe_cluster(Operation.objects.get(pk=restore.pk).cluster)
@@ -281,7 +283,9 @@ def test_a_snapshot_that_is_deleted_meanwhile_is_no_failure(
 @pytest.fixture
 def restore(nas, finish):
     done = finish(
-        actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a")
+        actions.restore_in_place(
+            ACTOR, Snapshot.objects.get().pk, confirm="a", accept=["empties_cluster"]
+        )
     )
     sync_destinations()
     return done

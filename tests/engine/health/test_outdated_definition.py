@@ -86,7 +86,9 @@ def ask(cluster):
         )
 
     requests = {
-        "restore": lambda: actions.restore_in_place(ACTOR, snapshot, confirm="a"),
+        "restore": lambda: actions.restore_in_place(
+            ACTOR, snapshot, confirm="a", accept=["empties_cluster"]
+        ),
         "replace": lambda: actions.replace_member(
             ACTOR, "a", "etcd2", accept=["member_not_lost"]
         ),

@@ -169,7 +169,7 @@ def test_a_split_cluster_on_a_lost_host_is_recovered_from_its_backup(
     split(others_serve=True)
     assert_split()
     test_recovery.make_unreachable(world)
-    test_recovery.recover(finish)
+    test_recovery.recover(finish, accept=["from_snapshot", "empties_cluster"])
     assert observe_page().verdict.state == "healthy"
 
 

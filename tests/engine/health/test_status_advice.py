@@ -125,16 +125,19 @@ def test_a_lost_quorum_stays_lost_during_the_restart(cluster, world):
     assert [moment.has_quorum for moment in plan.ledger.moments] == [False, False, True]
 
 
-def test_restarting_the_last_member_warns_but_is_not_refused(cluster, world, change):
+def test_restarting_the_last_member_needs_acceptance(cluster, world, change):
     def warnings():
         plan = queries.member_change("a", ChangeRequest(kind="restart", member="etcd1"))
-        return [one.code for one in plan.problems if one.is_advisory]
+        return [one.code for one in plan.problems if one.code == "stops_answering"]
 
     lose(world, cluster)
     assert warnings() == []
     lose(world, cluster, "etcd2", "etcd3")
     assert warnings() == ["stops_answering"]
-    assert change("restart", "etcd1").state == "succeeded"
+    with pytest.raises(SpecError):
+        change("restart", "etcd1")
+    done = change("restart", "etcd1", accept=["stops_answering"])
+    assert done.state == "succeeded"
 
 
 def test_a_dead_member_is_restarted_but_never_empty(cluster, world, change):
@@ -167,7 +170,11 @@ def test_durations_restart_with_the_condition(cluster, world, change):
 def test_final_steps_are_listed_last(cluster, finish):
     finish(actions.take_snapshot(ACTOR, "a"))
     snapshot = Snapshot.objects.get().pk
-    done = finish(actions.restore_in_place(ACTOR, snapshot, confirm="a"))
+    done = finish(
+        actions.restore_in_place(
+            ACTOR, snapshot, confirm="a", accept=["empties_cluster"]
+        )
+    )
     titles = [phase.title for phase in build_timeline(done).phases]
     assert "Members" in titles
     assert titles[-1] == "Final steps"

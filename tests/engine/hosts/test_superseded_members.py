@@ -1,6 +1,5 @@
 """Members that return after their cluster was recovered or deleted without them."""
 
-from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -101,10 +100,10 @@ def test_an_alert_fires_until_the_old_host_is_removed(recovered):
     assert cluster_codes() == []
 
 
-def test_a_recovery_warns_of_the_old_quorum(away, finish):  # noqa: F811
-    with collect_advisory() as warnings:
-        recover(finish)
-    assert [warning.code for warning in warnings] == ["superseded_may_serve"]
+def test_a_recovery_warns_of_the_old_quorum(away):  # noqa: F811
+    with pytest.raises(SpecError) as refused:
+        actions.recover_cluster(ACTOR, "a", confirm="a", accept=["from_snapshot"])
+    assert [one.code for one in refused.value.problems] == ["superseded_may_serve"]
 
 
 def test_a_revocation_names_the_old_members(form, world, finish, request):
@@ -113,7 +112,7 @@ def test_a_revocation_names_the_old_members(form, world, finish, request):
     issued = issue_certificate(ACTOR, "a", name="app")
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     make_unreachable(world)
-    recover(finish)
+    recover(finish, accept=["from_snapshot", "empties_cluster"])
     with collect_advisory() as warnings:
         revoke_certificate(ACTOR, "a", issued.serial)
     assert "etcd1 (world), etcd2 (world), etcd3 (world)" in str(warnings[0].text)
@@ -133,11 +132,9 @@ def _abandoned(cluster, world, finish, monkeypatch):
 @pytest.mark.usefixtures("_abandoned")
 def test_removing_a_host_warns_of_the_members_of_a_deleted_cluster():
     assert preview_host_removal("world").code == "host_has_data"
-    with pytest.raises(SpecError):
-        actions.remove_host(replace(ACTOR, asks_acceptance=True), "world")
-    with collect_advisory() as warnings:
+    with pytest.raises(SpecError, match="a-etcd1-data, a-etcd2-data, a-etcd3-data"):
         actions.remove_host(ACTOR, "world")
-    assert "a-etcd1-data, a-etcd2-data, a-etcd3-data" in str(warnings[0].text)
+    actions.remove_host(ACTOR, "world", accept=["host_has_data"])
 
 
 @pytest.mark.usefixtures("_abandoned")
@@ -250,7 +247,11 @@ def test_the_rollback_of_a_recovery_starts_the_stopped_members(
     for name in ("a-etcd2", "a-etcd3"):
         other_world.die_on_start(name, ["panic: no"], times=1)
     accept = ["from_snapshot"]
-    done = finish(actions.recover_cluster(ACTOR, "a", confirm="a", accept=accept))
+    done = finish(
+        actions.recover_cluster(
+            ACTOR, "a", confirm="a", accept=[*accept, "superseded_may_serve"]
+        )
+    )
     assert (done.state, states_on_return) == ("failed", [RunState.EXITED] * 3)
     make_reachable(world)
     assert get_revision("a") == 9

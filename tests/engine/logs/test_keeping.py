@@ -34,12 +34,18 @@ def test_logs_outlive_options_restore_and_recovery_but_not_the_cluster(
     assert read("etcd3") == ([STARTED], [])
     change("configure", options=OPTIONS)
     finish(actions.take_snapshot(ACTOR, "a"))
-    finish(actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a"))
+    finish(
+        actions.restore_in_place(
+            ACTOR, Snapshot.objects.get().pk, confirm="a", accept=["empties_cluster"]
+        )
+    )
     for lost in Cluster.objects.get().to_spec().members[:2]:
         world.remove(f"a-{lost.name}")
         world.remove(lost.volume)
     sweep.check_clusters()
-    done = finish(actions.recover_cluster(ACTOR, "a", confirm="a"))
+    done = finish(
+        actions.recover_cluster(ACTOR, "a", confirm="a", accept=["empties_cluster"])
+    )
     assert done.state == "succeeded", done
 
     marks = [("begins", kind) for kind in ("configure", "restore", "recover")]

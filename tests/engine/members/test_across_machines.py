@@ -324,7 +324,11 @@ def test_two_of_three_machines_are_lost(spanning, world, finish):
     assert [member.goes_to for member in preview.members] == ["", "m4", "m5"]
     assert "on m2, m3 may still form a quorum" in preview.risk
     operation = actions.recover_cluster(
-        ACTOR, "a", confirm="a", shown=preview.fingerprint
+        ACTOR,
+        "a",
+        confirm="a",
+        shown=preview.fingerprint,
+        accept=["superseded_may_serve"],
     )
     assert finish(operation).state == "succeeded"
     assert locations() == on_machines(1, 4, 5)
@@ -338,8 +342,10 @@ def test_a_recovery_uses_only_the_hosts_that_were_shown(spanning, world):
     shown = queries.preview_recovery("a").fingerprint
     Host.objects.filter(name="m4").update(is_drained=True)
     with pytest.raises(ConflictError, match="Other hosts"):
-        actions.recover_cluster(ACTOR, "a", confirm="a", shown=shown)
-    options = {"confirm": "a", "shown": shown}
+        actions.recover_cluster(
+            ACTOR, "a", confirm="a", shown=shown, accept=["superseded_may_serve"]
+        )
+    options = {"confirm": "a", "shown": shown, "accept": ["superseded_may_serve"]}
     assert refusal(actions.recover_cluster, "a", hosts=["m4"], **options) == [
         "host_drained"
     ]
@@ -352,7 +358,11 @@ def test_a_blocked_path_rejects_a_recovery_before_the_survivor_stops(
     lose(world, "m2", "m3")
     world.block_path(socket_of(world, "m4"), "10.0.0.5")
     before = world.things()
-    done = finish(actions.recover_cluster(ACTOR, "a", confirm="a"))
+    done = finish(
+        actions.recover_cluster(
+            ACTOR, "a", confirm="a", accept=["superseded_may_serve"]
+        )
+    )
     assert (done.state, done.code) == ("rejected", "path_blocked")
     assert world.things() == before
 
@@ -364,7 +374,12 @@ def test_a_cluster_from_one_machine_is_recovered_on_three(machines, world, finis
     lose(world, "m1")
     options = {"confirm": "a", "hosts": machines[1:4]}
     warnings = refusal(actions.recover_cluster, "a", **options)
-    assert warnings == ["from_snapshot", "no_tls"]
+    assert warnings == [
+        "from_snapshot",
+        "no_tls",
+        "superseded_may_serve",
+        "empties_cluster",
+    ]
     done = finish(actions.recover_cluster(ACTOR, "a", accept=warnings, **options))
     assert done.state == "succeeded", done
     assert locations() == on_machines(2, 3, 4)

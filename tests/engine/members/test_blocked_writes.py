@@ -86,7 +86,9 @@ def test_every_restore_and_no_other_write_check_cancels_a_downgrade(
 
     finish(actions.take_snapshot(ACTOR, "a"))
     snapshot = Snapshot.objects.get().pk
-    in_place = actions.restore_in_place(ACTOR, snapshot, confirm="a")
+    in_place = actions.restore_in_place(
+        ACTOR, snapshot, confirm="a", accept=["empties_cluster"]
+    )
     assert count_after(finish(in_place)) == 1
     assert count_after(finish(actions.restore_as_new(ACTOR, snapshot, name="b"))) == 2
     assert count_after(change("clear_alarms")) == 2

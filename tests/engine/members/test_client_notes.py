@@ -170,7 +170,7 @@ def test_a_restore_says_what_becomes_of_watches(cluster, finish, admin_client, r
     assert b"must read their keys again" in page.content
     answer = admin_client.post(
         f"/api/v1/snapshots/{snapshot}/restore/",
-        {"in_place": True, "confirm": "a"},
+        {"in_place": True, "confirm": "a", "accept": ["empties_cluster"]},
         content_type="application/json",
     )
     assert answer.json()["client_notes"] == ["Clients must read their keys again."]
@@ -195,4 +195,5 @@ def test_a_recovery_names_the_endpoints_of_the_members_that_move(
     assert (lost, gained) == (["10.0.0.2", "10.0.0.3"], ["10.0.0.4", "10.0.0.5"])
     assert "\n".join(lines) in run("recover_cluster", "a", "--dry-run").out
     assert b"Clients lose: <code>" in admin_client.get("/clusters/a/recover/").content
-    assert post(admin_client, "recover", {"confirm": "a"})["client_notes"] == lines
+    body = {"confirm": "a", "accept": ["superseded_may_serve", "empties_cluster"]}
+    assert post(admin_client, "recover", body)["client_notes"] == lines

@@ -3,10 +3,10 @@
 import pytest
 
 from clusters import actions, queries
+from clusters.core.errors import SpecError
 from clusters.engine.health import full_check
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
-from clusters.queries.advisory import collect_advisory
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR
 
@@ -129,13 +129,13 @@ def test_other_flag_is_accepted_once_and_checked_before_a_downgrade(form, change
 
 
 @pytest.mark.parametrize("off", [False, None])
-def test_turning_lease_checkpoints_off_warns_but_proceeds(form, change, off):
+def test_turning_lease_checkpoints_off_needs_acceptance(form, change, off):
     form(version="3.7.4")
-    with collect_advisory() as warnings:
-        change("configure", options={"lease_checkpoint": True}, accept=["other_flag"])
-        change("configure", options=NEW_OPTIONS)
-        assert not warnings
-        options = {"lease_checkpoint": off}
-        done = change("configure", options=options, accept=["other_flag"])
-    assert done.state == "succeeded"
-    assert [warning.code for warning in warnings] == ["lease_remainders"]
+    change("configure", options={"lease_checkpoint": True}, accept=["other_flag"])
+    change("configure", options=NEW_OPTIONS)
+    options = {"lease_checkpoint": off}
+    with pytest.raises(SpecError) as refused:
+        change("configure", options=options, accept=["other_flag"])
+    assert [one.code for one in refused.value.problems] == ["lease_remainders"]
+    accept = ["other_flag", "lease_remainders"]
+    assert change("configure", options=options, accept=accept).state == "succeeded"

@@ -338,7 +338,11 @@ def test_a_restore_is_refused_while_an_export_runs(stopped, world, finish):
     before = world.things()
     snapshot = str(Snapshot.objects.get().pk)
 
-    refused = finish(actions.restore_in_place(ACTOR, snapshot, confirm="a"))
+    refused = finish(
+        actions.restore_in_place(
+            ACTOR, snapshot, confirm="a", accept=["empties_cluster"]
+        )
+    )
 
     assert (refused.state, refused.code) == ("rejected", "runs_outside_panel")
     assert world.things() == before

@@ -107,7 +107,8 @@ def test_a_delete_in_the_middle_of_a_create_leaves_nothing(
     if interface == "form":
         press_delete(browser)
     else:
-        assert program.delete(DELETE_URL).json()["operation"] == str(operation.pk)
+        answer = program.delete(f"{DELETE_URL}&snapshot=false").json()
+        assert answer["operation"] == str(operation.pk)
     worker.join(120)
     assert finish(operation).state == "cancelled"
     assert Operation.objects.count() == 1

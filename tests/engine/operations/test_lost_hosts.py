@@ -227,7 +227,14 @@ def test_a_recovery_is_advised_if_most_machines_die(form_on, cut_power, finish):
     done = finish(start(UPGRADE))
     assert (done.state, "or recover the cluster" in done.advice) == ("failed", True)
     observe()
-    assert finish(actions.recover_cluster(ACTOR, "a", confirm="a")).state == "succeeded"
+    assert (
+        finish(
+            actions.recover_cluster(
+                ACTOR, "a", confirm="a", accept=["superseded_may_serve"]
+            )
+        ).state
+        == "succeeded"
+    )
     assert get_revision("a") == revision
     assert_settled()
 

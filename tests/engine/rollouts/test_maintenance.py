@@ -160,7 +160,7 @@ def test_unsafe_clusters_are_not_defragmented(
     create, finish, monkeypatch, size, reason
 ):
     finish(create(auto_defragment=True, size=size, version="3.6"))
-    monkeypatch.setattr(defragmentation, "_FIXES", (Version(3, 6, 99),))
+    monkeypatch.setattr(defragmentation, "DEFRAGMENTATION_FIXES", (Version(3, 6, 99),))
     observe()
     assert reason in auto_defragmentation("a").held_by
     assert start_due_defragmentation() is None

@@ -133,7 +133,9 @@ def test_every_operation_works_and_spares_the_other_clusters(
     assert change("restart", member="etcd1").state == "succeeded"
     assert change("configure", options={"snapshot_count": 900}).state == "succeeded"
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
-    restore = actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a")
+    restore = actions.restore_in_place(
+        ACTOR, Snapshot.objects.get().pk, confirm="a", accept=["empties_cluster"]
+    )
     assert finish(restore).state == "succeeded"
     observe()
     assert_healthy(5)
@@ -299,7 +301,9 @@ def test_a_member_whose_host_returns_is_adopted(spanning, world):
 
 def test_a_restored_cluster_keeps_its_data_and_ids(cluster, finish):
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
-    restore = actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a")
+    restore = actions.restore_in_place(
+        ACTOR, Snapshot.objects.get().pk, confirm="a", accept=["empties_cluster"]
+    )
     assert finish(restore).state == "succeeded"
     observe()
     spec, cluster_id = definition()

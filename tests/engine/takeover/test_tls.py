@@ -162,7 +162,9 @@ def test_backups_resume_and_an_earlier_snapshot_is_restored_in_place(
     assert scheduler.start_due_snapshots() == 0
     actions.fetch_snapshot(ACTOR, earlier)
     sync_destinations()
-    restore = actions.restore_in_place(ACTOR, earlier, confirm="a")
+    restore = actions.restore_in_place(
+        ACTOR, earlier, confirm="a", accept=["empties_cluster"]
+    )
     assert finish(restore).state == "succeeded"
     observe()
     assert_healthy(3)
@@ -173,7 +175,9 @@ def test_continuous_backup_stays_as_it_was_at_the_last_snapshot(
     new_panel, finish, is_on
 ):
     for continuous in (not is_on, is_on):
-        actions.change_schedule(ACTOR, "a", {"continuous": continuous})
+        actions.change_schedule(
+            ACTOR, "a", {"continuous": continuous}, accept=["less_protection"]
+        )
         # Fake members have no change stream, so no recorder begins a log.
         log = name_log(time.time(), Cluster.objects.get().etcd_id, GapReason.ENABLED)
         ChangeRecorder.objects.update(log=log)

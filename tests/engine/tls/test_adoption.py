@@ -47,7 +47,11 @@ def forget(form, change, finish, settings, tmp_path):
     def restore():
         finish(actions.take_snapshot(ACTOR, "a"))
         snapshot = Snapshot.objects.get().pk
-        return finish(actions.restore_in_place(ACTOR, snapshot, confirm="a"))
+        return finish(
+            actions.restore_in_place(
+                ACTOR, snapshot, confirm="a", accept=["empties_cluster"]
+            )
+        )
 
     changes = {
         "configure": lambda: change("configure", options={"snapshot_count": 5000}),

@@ -160,11 +160,18 @@ def test_other_operations_go_on_between_the_stages(
     assert finish(replace).state == "succeeded"
     succeed("resize", size=5)
     succeed("upgrade")
-    restore = actions.restore_in_place(ACTOR, earlier.pk, confirm="a")
+    restore = actions.restore_in_place(
+        ACTOR, earlier.pk, confirm="a", accept=["empties_cluster"]
+    )
     assert finish(restore).state == "succeeded"
     assert_state(between, warning, size=5)
     succeed(second)
-    assert finish(actions.undo_restore(ACTOR, "a", confirm="a")).state == "succeeded"
+    assert (
+        finish(
+            actions.undo_restore(ACTOR, "a", confirm="a", accept=["empties_cluster"])
+        ).state
+        == "succeeded"
+    )
 
     assert_state(after, size=5)
 

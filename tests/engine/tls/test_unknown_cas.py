@@ -109,7 +109,8 @@ def test_a_database_from_before_the_first_stage_warns_until_members_restart(
     for member in ("etcd1", "etcd2", "etcd3"):
         assert f"to {member}" in warnings()["ca_keys_incomplete"].what
         assert restart_warnings(member) == ["ca_keys_incomplete"]
-        assert change("restart", member=member).state == "succeeded"
+        done = change("restart", member=member, accept=["ca_keys_incomplete"])
+        assert done.state == "succeeded"
         delivery.deliver_due()
         assert restart_warnings(member) == []
     assert "ca_keys_incomplete" not in warnings()
