@@ -53,9 +53,7 @@ def clean() -> None:
     if cluster_exists_when_idle(api):
         say(f"Deleting the cluster {NAME}.")
         path = f"/clusters/{NAME}/?confirm={NAME}&snapshot=false"
-        operation = api.call("DELETE", path)["operation"]
-        follow_operation(api, operation)
-        say(api.get(f"/operations/{operation}/")["explanation"])  # its final snapshot
+        follow_operation(api, api.call("DELETE", path)["operation"])
     else:
         say(f"There is no cluster {NAME}.")
     background.stop()

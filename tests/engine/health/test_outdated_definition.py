@@ -212,7 +212,9 @@ def test_a_host_that_was_down_is_checked_before_its_first_change(
     forget("restore")
     before = on_host()
     Observation.objects.filter(host=host).update(status="unusable")
-    assert (finish(ask("delete")).code, on_host()) == (CODE, before)
+    assert (finish(ask("delete")).code, on_host()) == ("no_member", before)
+    declining = actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=False)
+    assert (finish(declining).code, on_host()) == (CODE, before)
 
 
 def test_accepting_the_cluster_id_does_not_lift_the_guard(forget):
