@@ -1,6 +1,7 @@
 """A home from an earlier release opens intact, with its members, even after a move."""
 
 import pytest
+import yaml
 
 from tests.promises.home import RECORDED_PATH, etcdctl, instances
 from tests.promises.opening import homes_with
@@ -55,6 +56,22 @@ def test_members_keep_their_options(opened, left):
     running = opened.found["command_lines"]
     shop = [line for line in running if "--heartbeat-interval=150" in line]
     assert len(shop) == len(left["clusters"]["shop"]["members"])
+
+
+def test_no_new_default_makes_a_definition_differ(opened, left):
+    """Earlier exports did not decline the defaults, and a file may omit any field."""
+    stores = {store["name"] for store in opened.get("/discovery/stores/")["results"]}
+    for name in left["clusters"].keys() - stores:
+        if not opened.get(f"/clusters/{name}/")["is_managed"]:
+            continue
+        files = opened.get(f"/clusters/{name}/export/?format=definition")["files"]
+        (exported,) = yaml.safe_load(*files.values())["clusters"]
+        options = {k: v for k, v in exported["options"].items() if v is not None}
+        for cluster in (exported, exported | {"options": options}, {"name": name}):
+            _, plan = opened.ask(
+                "POST", "/apply/?dry_run=true", {"clusters": [cluster]}
+            )
+            assert (plan["unchanged"], plan["clusters"]) == (1, []), plan
 
 
 def test_cluster_with_paused_repair_is_left_alone(opened):
