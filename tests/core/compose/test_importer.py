@@ -112,8 +112,7 @@ def test_official_static_file_reports_changes():
             ),
             (
                 f"{all_three}: ports | Ports will be published only on 127.0.0.1, not "
-                "on every address of the host, because there is no TLS and no "
-                "authentication."
+                "on every address of the host, because there is no TLS."
             ),
             (
                 f"{all_three}: networks | The cluster gets its own network instead of "
