@@ -63,6 +63,7 @@ def test_the_password_is_the_one_that_the_container_would_get(body, password):
         ([having("s3" * 37)], "72 bytes"),
         ([having("/run/secrets/root", f"{NAME}_FILE")], "cannot read a file"),
         ([{"env_file": "other.env"}], "was not supplied"),
+        ([having("no", "ALLOW_NONE_AUTHENTICATION") | {"env_file": "x"}], "supplied"),
         ([having("s3cret"), having("s3cret2")], "different passwords"),
         ([having("s3cret") | {"image": "quay.io/coreos/etcd:v3.6.17"}], "Bitnami"),
     ],

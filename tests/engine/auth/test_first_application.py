@@ -4,6 +4,7 @@ import pytest
 
 from clusters import actions, queries
 from clusters.actions.authentication import read_auth
+from clusters.actions.provisioning.dependents import preview_delete_problems
 from clusters.actions.submission import Actor
 from clusters.actions.tls.client_certificates import (
     issue_certificate,
@@ -36,6 +37,24 @@ def test_it_turns_authentication_on_in_an_unused_cluster(form):
     assert state.users == USERS | {"billing": ("billing",)}
     assert (first.is_enforced, first.enabled_authentication) == (True, True)
     assert (second.is_enforced, second.enabled_authentication) == (True, False)
+
+
+def test_no_certificate_is_issued_for_the_panels_root_user(form):
+    form(tls=True)
+    add_by_default()
+
+    with pytest.raises(SpecError, match="reserved"):
+        issue_certificate(ACTOR, "a", name="panel")
+
+
+def test_a_delete_says_that_it_ends_the_certificates(form):
+    form(tls=True)
+    assert preview_delete_problems(ACTOR, "a") == []
+
+    add_by_default()
+
+    (note,) = preview_delete_problems(ACTOR, "a")
+    assert (note.code, note.is_advisory) == ("certificates_end", True)
 
 
 def issue_and_revoke(_world):

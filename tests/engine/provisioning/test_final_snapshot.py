@@ -133,6 +133,15 @@ def test_it_gives_way_to_backups_on_a_full_disk_unless_it_was_asked_for(
     assert bool(catalog.folder.keys()) == bool(snapshot)
 
 
+def test_the_snapshot_of_the_last_writes_has_the_ports(cluster, world, remove, after):
+    after(StepKind.COPY_FIRST, lambda: write(world))
+
+    assert remove().final_snapshot
+
+    first, last = (row.manifest["ports"] for row in Snapshot.objects.all())
+    assert (len(first), first) == (3, last)
+
+
 def test_a_full_cap_does_not_stop_it(cluster, remove, settings):
     settings.PANEL_SNAPSHOTS_GB = 0
 
