@@ -20,11 +20,11 @@ from clusters.core.backups.key_comparison import (
     ComparisonQuery,
     KeyCounts,
     KeyState,
-    estimate_size,
 )
-from clusters.core.backups.kubernetes_keys import KubernetesTally
-from clusters.core.errors import NotFoundError
+from clusters.core.backups.kubernetes_keys import KubernetesTally, must_keep_lease
+from clusters.core.errors import BackendError, NotFoundError
 from clusters.core.keyspace.encoding import NUL, key_to_text, prefix_range
+from clusters.core.keyspace.errors import PERMISSION_DENIED
 from clusters.core.text import say
 from clusters.etcd.revision_keys import RevisionKeys
 
@@ -38,7 +38,6 @@ class PartialComparison:
         self._snapshot, self._live, self._query = snapshot, live, query
         self._scope = KeyScope.parse(query.prefix, query.keys)
         self._counts: Counter[str] = Counter()
-        self._sizes: Counter[str] = Counter()
         self._keys: list[ComparedKey] = []
         self._kubernetes = KubernetesTally()
 
@@ -79,12 +78,12 @@ class PartialComparison:
             self._counts[state] += 1
         if is_expired := _has_expired_lease(pair, state, self._live):
             self._counts[f"{state}_lease_expired"] += 1
-        if state in RESTORABLE:
-            size = estimate_size(pair.key, pair.stored.value)
-            self._sizes[state] += size
-            self._sizes[f"{state}_lease_expired"] += size * is_expired
+        is_never_written = is_expired and must_keep_lease(pair.key)
+        if state == KeyState.CHANGED and pair.live_lease and not is_never_written:
+            self._counts["changed_leased"] += 1
+            self._counts["changed_leased_expired"] += is_expired
         if is_listed := self._lists(state):
-            self._keys.append(_describe(pair, self._live))
+            self._keys.append(describe_pair(pair, self._live))
         if state in RESTORABLE and (is_listed or not self._query.after):
             self._kubernetes.add_key(
                 pair.key,
@@ -99,17 +98,21 @@ class PartialComparison:
             revision=self._live.revision,
             cluster_id=self._live.cluster_id,
             counts=KeyCounts(**self._counts),
-            sizes=KeyCounts(**self._sizes),
             live_count=self._count_live() if needs_count else 0,
             keys=tuple(self._keys),
             resume_at=resume_at,
             kubernetes=self._kubernetes.groups,
         )
 
-    def _count_live(self) -> int:
+    def _count_live(self) -> int | None:
         if self._scope.keys:
             return sum(self._live.count(key, key + NUL) for key in self._scope.keys)
-        return self._live.count(*prefix_range(self._scope.prefix))
+        try:
+            return self._live.count(*prefix_range(self._scope.prefix))
+        except BackendError as error:
+            if error.code != PERMISSION_DENIED:
+                raise
+        return None
 
 
 def compare_values(
@@ -126,19 +129,20 @@ def compare_values(
     return ComparedValues(
         revision=live.revision,
         cluster_id=live.cluster_id,
-        key=_describe(pair, live),
+        key=describe_pair(pair, live),
         snapshot_value=None if pair.stored is None else pair.stored.value,
         live_value=None if pair.live is None else pair.live.value,
     )
 
 
-def _describe(pair: KeyPair, live: RevisionKeys) -> ComparedKey:
+def describe_pair(pair: KeyPair, live: RevisionKeys) -> ComparedKey:
     return ComparedKey(
         key=key_to_text(pair.key),
         state=pair.state.value,
         snapshot_size=None if pair.stored is None else len(pair.stored.value),
         live_size=None if pair.live is None else len(pair.live.value),
         lease_expired=_has_expired_lease(pair, pair.state, live),
+        has_live_lease=bool(pair.live_lease),
     )
 
 

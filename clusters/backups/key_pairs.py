@@ -42,6 +42,10 @@ class KeyPair(NamedTuple):
         is_same = self.stored.value == self.live.value
         return KeyState.UNCHANGED if is_same else KeyState.CHANGED
 
+    @property
+    def live_lease(self) -> int:
+        return 0 if self.live is None else int(self.live.lease)
+
 
 @dataclass(frozen=True)
 class Window:
@@ -126,8 +130,9 @@ def _iter_range(
     start, end = bounds
 
     def request(stored: list[Any], start: bytes) -> Any:
-        first = start if wants_added() else stored[0].key
-        return pool.submit(live.read, first, stored[-1].key + NUL)
+        if wants_added():
+            return pool.submit(live.read, start, stored[-1].key + NUL)
+        return pool.submit(live.read_permitted, [each.key for each in stored])
 
     with ThreadPoolExecutor(3) as pool:
         batches = _iter_batches(snapshot, start, end)

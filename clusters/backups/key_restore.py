@@ -28,17 +28,35 @@ _REFUSALS = {
     PutResult.CONFLICT: KeyOutcome.WRITTEN_SINCE,
     PutResult.NO_LEASE: KeyOutcome.LEASE_EXPIRED,
     PutResult.TOO_LARGE: KeyOutcome.TOO_LARGE,
+    PutResult.DENIED: KeyOutcome.NOT_WRITABLE,
 }
 
 Outcomes = Iterator[tuple[bytes, KeyOutcome]]
 _Batch = Sequence[ConditionalPut]
 
 
+def find_lease_obstacle(
+    pair: KeyPair, selection: KeySelection, live: RevisionKeys
+) -> KeyOutcome | None:
+    """Return why a lease keeps a missing or changed key from being written."""
+    lease = pair.stored.lease
+    if lease and not live.has_lease(lease) and not _can_drop_lease(pair.key, selection):
+        return KeyOutcome.LEASE_EXPIRED
+    if pair.live_lease and not selection.overwrite_leased:
+        return KeyOutcome.TARGET_LEASED
+    return None
+
+
+def _can_drop_lease(key: bytes, selection: KeySelection) -> bool:
+    return selection.without_lease and not must_keep_lease(key)
+
+
 class KeyWriter:
     """Restores the selected keys among pairs. `guard` runs before each transaction.
 
     A key is written only if its `mod_revision` is still that of the comparison, so
-    repeating a write changes nothing. A rename sets `get_old_key`, so that it brings
+    repeating a write changes nothing. That also covers its lease: attaching one is a
+    put, and its end deletes the key. A rename sets `get_old_key`, so that it brings
     back no key that a client has deleted since the export.
     """
 
@@ -60,28 +78,24 @@ class KeyWriter:
                 yield pair.key, KeyOutcome.NOT_IN_SNAPSHOT
             elif not self._selection.includes(pair.state):
                 continue
-            elif put := self._build_put(pair):
-                puts.append(put)
+            elif obstacle := find_lease_obstacle(pair, self._selection, self._live):
+                yield pair.key, obstacle
             else:
-                yield pair.key, KeyOutcome.LEASE_EXPIRED
+                puts.append(self._build_put(pair))
         comparisons = 2 if self.get_old_key else 1
         batches = _split_into_batches(puts, MAX_BATCH_KEYS // comparisons)
         with ThreadPoolExecutor(MAX_IN_FLIGHT) as pool:
             yield from self._write(pool, batches)
 
-    def _can_drop_lease(self, key: bytes) -> bool:
-        return self._selection.without_lease and not must_keep_lease(key)
-
-    def _build_put(self, pair: KeyPair) -> ConditionalPut | None:
-        """Return None if the key is skipped because its lease has expired."""
-        lease = pair.stored.lease
-        if lease and not self._live.has_lease(lease):
-            if not self._can_drop_lease(pair.key):
-                return None
+    def _build_put(self, pair: KeyPair) -> ConditionalPut:
+        lease, keeps_lease = pair.stored.lease, bool(pair.live_lease)
+        if keeps_lease or (lease and not self._live.has_lease(lease)):
             lease = 0
         mod_revision = 0 if pair.live is None else pair.live.mod_revision
         old_key = self.get_old_key(pair.key) if self.get_old_key else b""
-        return ConditionalPut(pair.key, pair.stored.value, lease, mod_revision, old_key)
+        return ConditionalPut(
+            pair.key, pair.stored.value, lease, mod_revision, old_key, keeps_lease
+        )
 
     def _write(
         self, pool: Executor, batches: Iterable[_Batch], *, is_retry: bool = False
@@ -135,7 +149,9 @@ class KeyWriter:
             yield from self._write(pool, [rest], is_retry=True)
         elif half:
             yield from self._write(pool, (batch[:half], batch[half:]), is_retry=True)
-        elif result == PutResult.NO_LEASE and self._can_drop_lease(batch[0].key):
+        elif result == PutResult.NO_LEASE and _can_drop_lease(
+            batch[0].key, self._selection
+        ):
             yield from self._write(pool, [[batch[0]._replace(lease=0)]], is_retry=True)
         else:
             yield batch[0].key, _REFUSALS[result]

@@ -143,6 +143,10 @@ class StagedKeys(Closing):
         self.prefix: bytes = common_prefix(keys)
 
     @property
+    def is_copy(self) -> bool:
+        return self.format == FileFormat.COPY
+
+    @property
     def doubts(self) -> list[Problem]:
         return [
             warning(code, Text.from_json(text), is_advisory=is_advisory)
@@ -171,13 +175,16 @@ class StagedKeys(Closing):
         rest = "AND length(value) LIMIT 1"
         return self._select("1", b"", None, rest).fetchone() is not None
 
-    def count_leased(self) -> int:
-        return int(self._select("count(*)", b"", None, "AND lease").fetchone()[0])
-
     def find_larger(self, size: int) -> tuple[int, bytes]:
         """Count the keys whose conditional put exceeds `size`, and return the first."""
         size -= 2 * (len(self._new) - len(self._old))
         rest = f"AND 2 * length(key) + length(value) > {size:d}"
+        count, first = self._select("count(*), min(key)", b"", None, rest).fetchone()
+        return count, self._rename(first or b"")
+
+    def find_longer(self, length: int) -> tuple[int, bytes]:
+        """Count the keys whose names exceed `length` bytes, and return the first."""
+        rest = f"AND length(key) > {length - len(self._new) + len(self._old):d}"
         count, first = self._select("count(*), min(key)", b"", None, rest).fetchone()
         return count, self._rename(first or b"")
 

@@ -48,6 +48,7 @@ def read_conflict(
                 source=_describe(one.wanted, limit),
                 target=_describe(one.found, limit),
                 loses_lease=loses_lease,
+                keeps_lease=_keeps_lease(one),
             )
             for one, loses_lease in zip(keys, lost, strict=True)
         ),
@@ -60,7 +61,8 @@ def overwrite(
 ) -> tuple[HandledWrite, ...]:
     """Write all keys, unless one has changed since it was `shown`.
 
-    A key whose lease the target lacks gets none.
+    A key that has a lease on the target keeps it. Another gets none if the target lacks
+    its lease.
     """
     live = RevisionKeys(target.session, NUL, 0)
     keys = _read_keys(source, target, writes, shown.target_revision)
@@ -69,7 +71,7 @@ def overwrite(
         raise outdated_conflict_error()
     for one in compress(keys, lost):
         one.wanted.lease = 0
-    result = swap_keys(live, keys)
+    result = swap_keys(live, keys, keeps_leases=True)
     if result == PutResult.TOO_LARGE:
         raise ConflictError(
             say("The transaction is too large for {name}.", name=target.name),
@@ -104,7 +106,11 @@ def _read_keys(
 
 def _loses_lease(live: RevisionKeys, key: LateKey) -> bool:
     lease = key.wanted.lease if key.wanted else 0
-    return bool(lease) and not live.has_lease(lease)
+    return bool(lease) and not _keeps_lease(key) and not live.has_lease(lease)
+
+
+def _keeps_lease(key: LateKey) -> bool:
+    return bool(key.wanted and key.found and key.found.lease)
 
 
 def _digest(keys: Sequence[LateKey], lost: Sequence[bool]) -> str:

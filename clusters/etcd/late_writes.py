@@ -111,12 +111,19 @@ def find_equal(source: Side, target: Side, writes: Sequence[RecordedWrite]) -> s
     return {write.group for write in writes} - differing
 
 
-def swap_keys(target: RevisionKeys, keys: Sequence[LateKey]) -> PutResult:
-    """Write all keys, unless one has changed on the target since it was read."""
+def swap_keys(
+    target: RevisionKeys, keys: Sequence[LateKey], *, keeps_leases: bool = False
+) -> PutResult:
+    """Write all keys, unless one has changed on the target since it was read.
+
+    With `keeps_leases`, a key that has a lease on the target stays attached to it.
+    """
     puts, deletes = [], {}
     for write, kv, old in keys:
         revision = old.mod_revision if old else 0
-        if kv:
+        if kv and keeps_leases and old and old.lease:
+            puts.append(ConditionalPut(kv.key, kv.value, 0, revision, keeps_lease=True))
+        elif kv:
             puts.append(ConditionalPut(kv.key, kv.value, kv.lease, revision))
         else:
             deletes[key_from_text(write.key)] = revision

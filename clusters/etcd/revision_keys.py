@@ -23,7 +23,8 @@ _MOD, _EQUAL = 2, 0  # of etcd's Compare
 class ConditionalPut(NamedTuple):
     """A put that requires the key's `mod_revision`, which is 0 for an absent key.
 
-    With an `old_key`, as in a rename, that key must still exist.
+    With an `old_key`, as in a rename, that key must still exist. With `keeps_lease`,
+    the key stays attached to the lease that it has, and `lease` is 0.
     """
 
     key: bytes
@@ -31,6 +32,7 @@ class ConditionalPut(NamedTuple):
     lease: int
     mod_revision: int
     old_key: bytes = b""
+    keeps_lease: bool = False
 
 
 class ConditionalDelete(NamedTuple):
@@ -50,6 +52,7 @@ class PutResult(Enum):
     CONFLICT = auto()
     TOO_LARGE = auto()
     NO_LEASE = auto()
+    DENIED = auto()
 
 
 class RevisionKeys:
@@ -80,6 +83,19 @@ class RevisionKeys:
             response = self._pager.read(start, end)
         return list(response.kvs), response.more
 
+    def read_permitted(self, keys: Sequence[bytes]) -> tuple[list[Any], bool]:
+        """Read the range of sorted `keys`, except forbidden ranges between them."""
+        try:
+            return self.read(keys[0], keys[-1] + NUL)
+        except BackendError as error:
+            if error.code != errors.PERMISSION_DENIED:
+                raise
+            if len(keys) == 1:
+                raise errors.unreadable_key_error(keys[0]) from error
+        half = len(keys) // 2
+        found, _ = self.read_permitted(keys[:half])
+        return (found, True) if found else self.read_permitted(keys[half:])
+
     def count(self, start: bytes, end: bytes) -> int:
         return int(self._count(start, end).count)
 
@@ -106,7 +122,10 @@ class RevisionKeys:
 
     def put_all(self, puts: Sequence[ConditionalPut]) -> PutResult:
         """Write all keys or none. After Unavailable, either may have happened."""
-        return self._commit(_build_transaction(puts))
+        try:
+            return self._commit(_build_transaction(puts))
+        except errors.WriteDeniedError:
+            return PutResult.DENIED
 
     def delete_all(self, deletes: Sequence[ConditionalDelete]) -> PutResult:
         """Delete all keys or none."""
@@ -183,7 +202,7 @@ def _build_transaction(puts: Sequence[ConditionalPut]) -> Any:
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.TxnRequest()
-    for key, value, lease, mod_revision, old_key in puts:
+    for key, value, lease, mod_revision, old_key, keeps_lease in puts:
         if old_key:
             request.compare.add(
                 key=old_key, target="MOD", result="GREATER", mod_revision=0
@@ -191,6 +210,7 @@ def _build_transaction(puts: Sequence[ConditionalPut]) -> Any:
         _require_revision(request, key, mod_revision)
         put = request.success.add().request_put
         put.key, put.value, put.lease = key, value, lease
+        put.ignore_lease = keeps_lease
     return request
 
 

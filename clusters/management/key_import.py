@@ -2,6 +2,7 @@
 
 import json
 from argparse import Namespace
+from collections.abc import Sequence
 from dataclasses import asdict
 
 from django.core.management.base import CommandParser
@@ -10,13 +11,14 @@ from django.utils.translation import gettext as _
 from clusters.actions.keyspace.imports import import_keys, preview_import
 from clusters.actions.keyspace.staging import discard_file
 from clusters.actions.submission import AccessLevel
+from clusters.core.backups.import_plan import PlannedKey
 from clusters.core.backups.key_import import ImportOptions, ImportPreview
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import problems_json
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import add_accept, with_accepted_warnings
-from clusters.management.snapshot_keys import key_table
+from clusters.management.tables import format_table
 from clusters.queries import OperationProgress
 from clusters.queries.advisory import report_advisory
 from clusters.queries.texts import translate
@@ -30,6 +32,11 @@ class KeyImportCommand(OperationStartCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
             "--new-prefix", metavar="TEXT", help=_("write this in place of the prefix")
+        )
+        parser.add_argument(
+            "--remove-prefix",
+            action="store_true",
+            help=_("write the keys without the prefix"),
         )
         parser.add_argument(
             "--keep-existing",
@@ -65,13 +72,14 @@ class KeyImportCommand(OperationStartCommand):
         options = ImportOptions(
             prefix=prefix,
             new_prefix=args.new_prefix,
+            remove_prefix=args.remove_prefix,
             keep_existing=args.keep_existing,
             include_leased=args.include_leased,
             rename=getattr(args, "rename", False),
         )
         subjects = (self.actor, name, file_id, options)
         try:
-            found = preview_import(*subjects, args.revision)
+            found = preview_import(*subjects, args.revision, accept=args.accept)
             if args.dry_run:
                 self._print_preview(args, found)
                 return ExitCode.DONE
@@ -107,8 +115,10 @@ class KeyImportCommand(OperationStartCommand):
         if args.json:
             self.print_json(asdict(found) | {"problems": problems_json(problems)})
             return
-        for line in key_table(found.keys, is_import=True):
+        for line in _build_table(found.keys):
             self.print_line(line)
+        if found.unlisted:
+            self.print_line(_("Not listed: %s") % found.unlisted)
         # Only a dry run shows values, since the output of a script is often logged.
         for each in found.samples:
             value = json.dumps(each.value, ensure_ascii=False)
@@ -118,6 +128,20 @@ class KeyImportCommand(OperationStartCommand):
             self.print_line(f"{problem.code}: {translate(problem.text)}")
         template = _("To skip keys that are written from now on, add: --revision %s")
         self.print_line(template % found.revision)
+
+
+def _build_table(keys: Sequence[PlannedKey]) -> list[str]:
+    headings = (_("ACTION"), _("NEW"), _("CLUSTER"), _("KEY"))
+    rows = [
+        (
+            translate(each.describe_action()),
+            f"{each.snapshot_size} B",
+            "-" if each.live_size is None else f"{each.live_size} B",
+            each.key if each.key == each.old_key else f"{each.old_key} -> {each.key}",
+        )
+        for each in keys
+    ]
+    return format_table([headings, *rows]) if rows else []
 
 
 def _summarize(found: ImportPreview) -> str:

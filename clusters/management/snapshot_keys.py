@@ -75,23 +75,18 @@ def after_download[Result](
         command.terminal.wait(_DOWNLOAD_POLL_SECONDS)
 
 
-def key_table(keys: Sequence[ComparedKey], *, is_import: bool = False) -> list[str]:
+def key_table(keys: Sequence[ComparedKey]) -> list[str]:
     if not keys:
         return []
-    headings = (
-        _("STATE"),
-        _("NEW") if is_import else _("SNAPSHOT"),
-        _("CLUSTER"),
-        _("KEY"),
-    )
-    leased = _("%s, has a lease") if is_import else _("%s, lease expired")
-    return format_table([headings, *(_key_row(key, leased) for key in keys)])
+    headings = (_("STATE"), _("SNAPSHOT"), _("CLUSTER"), _("KEY"))
+    return format_table([headings, *map(_key_row, keys)])
 
 
-def _key_row(key: ComparedKey, leased: str) -> tuple[str, ...]:
+def _key_row(key: ComparedKey) -> tuple[str, ...]:
+    state = _("%s, has a lease") % key.state if key.has_live_lease else key.state
     sizes = (key.snapshot_size, key.live_size)
     return (
-        leased % key.state if key.lease_expired else key.state,
+        _("%s, lease expired") % key.state if key.lease_expired else state,
         *("-" if size is None else f"{size} B" for size in sizes),
         key.key,
     )

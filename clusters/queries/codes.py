@@ -97,6 +97,7 @@ def format_kind(kind: str) -> str:
         "prove": gettext("verify"),
         "align": gettext("sync"),
         "rename": gettext("rename keys"),
+        "copy keys": gettext("copy keys"),
         "hand-over": gettext("hand-over"),
     }
     return renamed.get(kind) or translate_code(kind)

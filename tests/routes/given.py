@@ -15,6 +15,7 @@ from clusters.actions.keyspace import export, imports, search, staging, writes
 from clusters.actions.members import takeover
 from clusters.actions.migration import conflicts, late_writes
 from clusters.core.auth.state import AuthState
+from clusters.core.backups.import_plan import ImportPart, PlanCounts
 from clusters.core.backups.key_comparison import Comparison, KeyCounts
 from clusters.core.external.examination import Examination
 from clusters.core.external.settings import ConnectionSettings
@@ -91,6 +92,16 @@ def answer_for_the_worker(monkeypatch):
         ExportPart: ExportPart(revision=1, total=1, text=f"a: {CANARY}", cursor=""),
     }
     compared = Comparison(revision=1, cluster_id="c1", counts=None, keys=(), next=None)
+    part = ImportPart(
+        revision=1,
+        cluster_id="c1",
+        counts=KeyCounts(),
+        live_count=0,
+        keys=(),
+        resume_at=None,
+        plan=PlanCounts(),
+        planned=(),
+    )
     survey = TakeoverSurvey(installation="other", definition=_definition())
 
     def take_over(_actor, name, **_):
@@ -104,7 +115,7 @@ def answer_for_the_worker(monkeypatch):
         monkeypatch.setattr(module, "request_once", lambda _c, _k, of, **_: answers[of])
     for module in (conflicts, late_writes, migrated_source):
         monkeypatch.setattr(module, "request_once", copy_every_late_write)
-    monkeypatch.setattr(imports, "compare_source", lambda *_: (compared, KeyCounts()))
+    monkeypatch.setattr(imports, "compare_source", lambda *_: (compared, [part]))
     monkeypatch.setattr(takeover, "survey_takeover", take_over)
 
 

@@ -92,21 +92,24 @@ def find_subjects(
 def run_comparison(
     cluster: Cluster, row: Snapshot, query: ComparisonQuery, seconds: int = _MAX_SECONDS
 ) -> Comparison:
-    return compare_source(cluster, {"snapshot": row.key}, query, seconds)[0]
+    return compare_source(
+        cluster, {"snapshot": row.key}, query, ComparisonPart, seconds
+    )[0]
 
 
-def compare_source(
+def compare_source[PartT: ComparisonPart](
     cluster: Cluster,
     source: Mapping[str, Any],
     query: ComparisonQuery,
+    part_type: type[PartT],
     seconds: int = _MAX_SECONDS,
-) -> tuple[Comparison, KeyCounts]:
+) -> tuple[Comparison, list[PartT]]:
     """Join the worker's parts, which all read the revision of the first.
 
-    `source` names a `snapshot`, or a staged `file` and its `options`. The second result
-    has the bytes that writing the keys would take.
+    `source` names a `snapshot`, or a staged `file` and its `options`. The parts are
+    returned too.
     """
-    sizes: Counter[str] = Counter()
+    parts: list[PartT] = []
     start: bytes | None = key_from_text(query.after) + NUL if query.after else b""
     counts: Counter[str] = Counter()
     keys: list[ComparedKey] = []
@@ -116,9 +119,8 @@ def compare_source(
         # One more key than the page holds shows whether another page follows.
         wanted = replace(query, limit=query.limit + 1 - len(keys))
         answer = _ask_worker(COMPARE_KEYS, cluster, source, wanted, start)
-        part = from_wire(ComparisonPart, answer)
+        parts.append(part := from_wire(part_type, answer))
         counts.update(asdict(part.counts))
-        sizes.update(asdict(part.sizes))
         keys += part.keys
         kubernetes.add(*part.kubernetes)
         query, start = replace(query, revision=part.revision), part.resume_at
@@ -130,7 +132,8 @@ def compare_source(
                 code="comparison_too_long",
                 advice=say("Use a longer prefix."),
             )
-    counts["added"] = part.live_count - counts["changed"] - counts["unchanged"]
+    if part.live_count is not None:
+        counts["added"] = part.live_count - counts["changed"] - counts["unchanged"]
     page = tuple(keys[: query.limit])
     comparison = Comparison(
         revision=part.revision,
@@ -140,7 +143,7 @@ def compare_source(
         next=page[-1].key if len(keys) > len(page) else None,
         kubernetes=kubernetes.groups,
     )
-    return comparison, KeyCounts(**sizes)
+    return comparison, parts
 
 
 def _ask_worker(

@@ -1,7 +1,6 @@
 """Preview and start the import of a staged file, as a restore of keys."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from itertools import islice
 from typing import Any
 
@@ -14,6 +13,7 @@ from clusters.actions.backups.key_comparison import compare_source
 from clusters.actions.keyspace.import_warnings import (
     explain_lease_loss,
     file_warnings,
+    name_warnings,
     no_values_warnings,
     rename_warnings,
 )
@@ -29,12 +29,13 @@ from clusters.actions.submission import (
     run_idempotent,
 )
 from clusters.backups.staged_keys import StagedKeys
-from clusters.core.backups.key_comparison import (
-    RESTORABLE,
-    ComparedKey,
-    ComparisonQuery,
-    KeyCounts,
+from clusters.core.backups.import_plan import (
+    WRITING,
+    ImportPart,
+    PlannedKey,
+    join_plans,
 )
+from clusters.core.backups.key_comparison import ComparisonQuery, KeyCounts
 from clusters.core.backups.key_import import (
     FREE_SPACE,
     ImportOptions,
@@ -42,6 +43,7 @@ from clusters.core.backups.key_import import (
     KeySample,
     describe_lost_leases,
 )
+from clusters.core.backups.key_restore import LEASED_TARGETS, leased_target_notes
 from clusters.core.backups.kubernetes_keys import (
     KUBERNETES_PREFIXES,
     kubernetes_warnings,
@@ -52,9 +54,8 @@ from clusters.core.keyspace.doubts import warning
 from clusters.core.keyspace.encoding import NUL, key_from_text, key_to_text
 from clusters.core.keyspace.formats import short_preview
 from clusters.core.keyspace.parameters import check_number, field_error, parse_prefix
-from clusters.core.keyspace.wire import to_wire
 from clusters.core.quantities import format_bytes
-from clusters.core.text import say
+from clusters.core.text import quote, say
 from clusters.models import Cluster, Operation
 from clusters.models.clusters.key_rules import require_key_writes_allowed
 from clusters.models.operation import OperationKind
@@ -66,11 +67,21 @@ _MAX_SAMPLES = 5
 
 @action("key.preview_import", Policy.CHANGE_CLUSTER, cluster="name")
 def preview_import(
-    actor: Actor, name: str, file_id: str, options: ImportOptions, revision: int = 0
+    actor: Actor,
+    name: str,
+    file_id: str,
+    options: ImportOptions,
+    revision: int = 0,
+    *,
+    accept: Sequence[str] = (),
 ) -> ImportPreview:
-    """Compare a staged file with the cluster. `problems` are errors and warnings."""
+    """Compare a staged file with the cluster. `problems` are errors and warnings.
+
+    Of the codes to `accept`, only `leased_targets` changes the result.
+    """
     cluster = find_cluster(name)
-    found = _compare(cluster, get_file_name(actor, cluster, file_id), options, revision)
+    file_name = get_file_name(actor, cluster, file_id)
+    found = _compare(cluster, file_name, options, revision, accept)
     record(
         actor, cluster=cluster, target=found.prefix, new={"revision": found.revision}
     )
@@ -94,12 +105,13 @@ def import_keys(
     """
     cluster = find_cluster(name)
     file_name = get_file_name(actor, cluster, file_id)
-    found = _compare(cluster, file_name, options, revision)
+    found = _compare(cluster, file_name, options, revision, accept)
     if cluster_id not in {"", found.cluster_id}:
         text = say("The cluster was restored after the comparison.")
         raise field_error("cluster_id", "comparison_outdated", text)
     with get_staging().open(file_name, options) as keys:
         source, lease_loss = keys.source, explain_lease_loss(keys, found.cluster_id)
+        is_copy, overwrite_leased = keys.is_copy, _overwrites_leased(keys, accept)
     request = _build_request(
         actor,
         name,
@@ -110,7 +122,10 @@ def import_keys(
         cluster_id=found.cluster_id,
         quota=_get_space(cluster)[1],
         lease_loss=lease_loss.as_json(),
+        is_copy=is_copy,
+        overwrite_leased=overwrite_leased,
     )
+    add_details(is_copy=False, overwrite_leased=is_copy and overwrite_leased)
     add_details(file="", digest="", options={}, cluster_id="", quota=0, lease_loss="")
     old, new = map(key_to_text, options.prefixes)
     add_details(prefix=new or found.prefix, renames=options.rename and old)
@@ -142,96 +157,110 @@ def _build_request(
         "name": name,
         # A plain hash would let readers guess the values of a small file.
         "digest": salted_hmac(_KIND, source, algorithm="sha256").hexdigest(),
-        "options": to_wire(options.normalize()),
+        "options": options.as_json(),
     }
 
 
+def _overwrites_leased(keys: StagedKeys, accept: Sequence[str]) -> bool:
+    """An import edits the keys that its file names; a copy may hit them by chance."""
+    return not keys.is_copy or LEASED_TARGETS in accept
+
+
 def _compare(
-    cluster: Cluster, file_name: str, options: ImportOptions, revision: int
+    cluster: Cluster,
+    file_name: str,
+    options: ImportOptions,
+    revision: int,
+    accept: Sequence[str],
 ) -> ImportPreview:
     require_key_writes_allowed(cluster)
     parse_prefix(options.prefix)
-    parse_prefix(options.new_prefix or "", "new_prefix")
+    if parse_prefix(options.new_prefix or "", "new_prefix") and options.remove_prefix:
+        text = say("Either give a new prefix, or remove the old one.")
+        raise field_error("new_prefix", "invalid", text)
     with get_staging().open(file_name, options) as keys:
         _validate(cluster, keys, options)
-        return _compare_keys(cluster, file_name, keys, options, revision)
+        source = {
+            "file": file_name,
+            "options": options.as_json(),
+            "overwrite_leased": _overwrites_leased(keys, accept),
+        }
+        return _compare_keys(cluster, source, keys, options, revision)
 
 
 def _compare_keys(
     cluster: Cluster,
-    file_name: str,
+    source: dict[str, Any],
     keys: StagedKeys,
     options: ImportOptions,
     revision: int,
 ) -> ImportPreview:
     prefix = key_to_text(keys.prefix)
     query = ComparisonQuery(
-        prefix=prefix, states=RESTORABLE, revision=check_number(revision, "revision")
+        prefix=prefix, states=(), revision=check_number(revision, "revision")
     )
-    source = {"file": file_name, "options": to_wire(options)}
-    found, sizes = compare_source(cluster, source, query)
-    counts, selection = found.counts or KeyCounts(), options.to_selection()
-    leased = counts.lease_expired if selection.changed else counts.missing_lease_expired
-    # A rename leaves an old key with a lease even if its copy is equal already.
-    equal_leased = keys.count_leased() - counts.lease_expired
-    permanent = 0
-    if options.include_leased:
-        counts = replace(counts, missing_lease_expired=0, changed_lease_expired=0)
-        permanent, leased, equal_leased = leased, 0, 0
-    added = counts.missing - counts.missing_lease_expired
-    changed = counts.changed - counts.changed_lease_expired if selection.changed else 0
-    kept = 0 if selection.changed else counts.changed
-    remaining = kept + leased + equal_leased if options.rename else 0
-    needed = sizes.count_restorable(
-        changed=selection.changed, without_lease=selection.without_lease
-    )
+    found, parts = compare_source(cluster, source, query, ImportPart)
+    counts, (plan, planned) = found.counts or KeyCounts(), join_plans(parts)
+    selection = options.to_selection(overwrite_leased=source["overwrite_leased"])
+    remaining = keys.count() - plan.deleted if options.rename else 0
+    # Accepting the leased targets must not bring up warnings that were not shown.
+    changed = plan.overwritten + plan.leased_targets
     problems = [
-        *_quota_problems(cluster, needed),
+        *_quota_problems(cluster, plan.size),
         *file_warnings(cluster, keys, options, changed=changed),
-        *no_values_warnings(keys, added=added, changed=changed),
+        *name_warnings(keys, options, changed=changed),
+        *no_values_warnings(keys, added=plan.added, changed=changed),
         *kubernetes_warnings(found.kubernetes, selection),
+        *leased_target_notes(
+            plan.leased_targets, are_written=selection.overwrite_leased
+        ),
     ]
     if len(set(options.prefixes)) > 1:
         removes = options.rename and any(map(keys.has_old_prefix, KUBERNETES_PREFIXES))
         problems += new_name_warnings(
             found.kubernetes, selection, removes_objects=removes
         )
-    if permanent:
+    if plan.permanent:
+        lost = describe_lost_leases(plan.permanent)
         why = explain_lease_loss(keys, found.cluster_id)
-        text = say(
-            "{first} {second}", first=describe_lost_leases(permanent), second=why
-        )
+        text = say("{first} {second}", first=lost, second=why)
         problems.append(warning("leases_dropped", text, is_advisory=True))
     if options.rename:
-        problems += rename_warnings(changed=changed, kept=kept, remaining=remaining)
+        problems += rename_warnings(plan, remaining)
     return ImportPreview(
         revision=found.revision,
         cluster_id=found.cluster_id,
         prefix=prefix,
-        added=added,
-        changed=changed,
+        added=plan.added,
+        changed=plan.changed,
         unchanged=counts.unchanged,
-        kept=kept,
-        leased=leased,
-        others=counts.added,
-        keys=found.keys,
+        kept=plan.kept,
+        leased=plan.leased,
+        leased_targets=plan.leased_targets,
+        others=None if parts[-1].live_count is None else counts.added,
+        keys=planned,
+        unlisted=plan.may_change - sum(each.may_change for each in planned),
         problems=tuple(problems),
         format=keys.format,
-        samples=tuple(islice(_iter_samples(keys, found.keys, options), _MAX_SAMPLES)),
-        deleted=keys.count() - remaining if options.rename else 0,
+        samples=tuple(islice(_iter_samples(keys, planned), _MAX_SAMPLES)),
+        deleted=plan.deleted,
         remaining=remaining,
     )
 
 
 def _iter_samples(
-    keys: StagedKeys, differing: Sequence[ComparedKey], options: ImportOptions
+    keys: StagedKeys, planned: Sequence[PlannedKey]
 ) -> Iterator[KeySample]:
-    for each in differing:
-        is_skipped = each.lease_expired and not options.include_leased
-        if options.to_selection().includes(each.state) and not is_skipped:
+    for each in planned:
+        if each.action in WRITING:
             key = key_from_text(each.key)
             value = keys.read(key, key + NUL)[0].value
-            yield KeySample(key=each.key, value=short_preview(value), size=len(value))
+            yield KeySample(
+                key=each.key,
+                old_key=each.old_key,
+                value=short_preview(value),
+                size=len(value),
+            )
 
 
 def _validate(cluster: Cluster, keys: StagedKeys, options: ImportOptions) -> None:
@@ -249,10 +278,24 @@ def _validate(cluster: Cluster, keys: StagedKeys, options: ImportOptions) -> Non
         text = say("Only keys that were copied within one cluster can be renamed.")
         raise field_error("rename", "invalid", text)
     old, new = options.prefixes
-    is_nested = old.startswith(new) or new.startswith(old)
-    if old == new or (is_nested and not keys.is_one_key):
-        text = say("To rename keys, choose a prefix that does not overlap the old one.")
+    if old == new:
+        text = say("To rename keys, give a new prefix that differs from the old one.")
         raise field_error("new_prefix", "prefixes_overlap", text)
+    if _overlap(old, new) and not keys.is_one_key:
+        text = say("To rename keys, choose a prefix that does not overlap the old one.")
+        folders = [each.removesuffix(b"/") + b"/" for each in (old, new)]
+        if keys.has_old_prefix(folders[0]) and not _overlap(*folders):
+            text = say(
+                "{why} For the folder, end both with a slash: {old} and {new}.",
+                why=text,
+                old=quote(key_to_text(folders[0]), 200),
+                new=quote(key_to_text(folders[1]), 200),
+            )
+        raise field_error("new_prefix", "prefixes_overlap", text)
+
+
+def _overlap(one: bytes, other: bytes) -> bool:
+    return one.startswith(other) or other.startswith(one)
 
 
 def _get_space(cluster: Cluster) -> tuple[int, int]:

@@ -17,7 +17,11 @@ from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.backups.staged_keys import KeyStaging
 from clusters.connection_limit import current_client, release_connection
-from clusters.core.backups.key_import import MAX_FILE_BYTES, file_gone_error
+from clusters.core.backups.key_import import (
+    MAX_FILE_BYTES,
+    ImportOptions,
+    file_gone_error,
+)
 from clusters.core.backups.manifest import FOLDER
 from clusters.core.closing import Closing
 from clusters.core.errors import BackendError, ConflictError
@@ -120,6 +124,13 @@ def stage_copy(
                 text = say("No key has this prefix.")
                 raise field_error("prefix", "no_such_key", text)
             return incoming.stage(export.chunks, source=source)
+
+
+def is_copy(actor: Actor, name: str, file_id: str) -> bool:
+    """Return whether the staged keys come from a cluster, not from a file."""
+    file_name = get_file_name(actor, find_cluster(name), file_id)
+    with get_staging().open(file_name, ImportOptions()) as keys:
+        return keys.is_copy
 
 
 def discard_file(actor: Actor, name: str, file_id: str) -> None:

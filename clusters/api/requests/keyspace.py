@@ -28,6 +28,7 @@ from clusters.core.keyspace.parameters import ListDetails
 _MAX_KEY_LENGTH = limits.MAX_KEY_TEXT
 _ESCAPES = r"Write any byte as `\xNN`, and a backslash as `\\`."
 _FORMATS = [each.value for each in ValueFormat]
+_REMOVE_PREFIX = "Write the keys without `prefix`."
 _KEEP_EXISTING = "Only add keys; change no value."
 _INCLUDE_LEASED = "Also write keys that have a lease. In another cluster they get none."
 _SKIPS = "From a dry run: keys that were written after it are skipped."
@@ -116,8 +117,9 @@ class KeyImportQuery(DryRunQuery):
         required=False,
         allow_blank=True,
         max_length=_MAX_KEY_LENGTH,
-        help_text="Replaces `prefix`.",
+        help_text="Replaces `prefix`. Empty: the keys keep their names.",
     )
+    remove_prefix = flag_parameter(_REMOVE_PREFIX)
     keep_existing = flag_parameter(_KEEP_EXISTING)
     include_leased = flag_parameter(_INCLUDE_LEASED)
     literal_keys = flag_parameter("Read no escapes in the keys of a map.")
@@ -139,8 +141,9 @@ class KeyCopyBody(StrictSerializer):
         required=False,
         allow_blank=True,
         max_length=_MAX_KEY_LENGTH,
-        help_text="Replaces `prefix` or `key`.",
+        help_text="Replaces `prefix` or `key`. Empty: the keys keep their names.",
     )
+    remove_prefix = optional_flag(_REMOVE_PREFIX)
     cluster = optional_text(
         "The cluster to write to. Default: this one.", max_length=40
     )
@@ -150,7 +153,10 @@ class KeyCopyBody(StrictSerializer):
     revision = StrictIntegerField(
         default=0, min_value=0, max_value=limits.MAX_REVISION, help_text=_SKIPS
     )
-    accept = optional_list("Codes of warnings to accept.")
+    accept = optional_list(
+        "Codes of warnings to accept. Without `leased_targets`, existing keys that "
+        "have a lease are left alone."
+    )
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
         if ("prefix" in attrs) == ("key" in attrs):
@@ -210,7 +216,7 @@ class KeyLeasesQuery(StrictSerializer):
     """A page of leases."""
 
     cursor = _text("As in `next`. In the order of IDs, the ID of the first lease.")
-    id = _text("Only leases whose hexadecimal ID contains this.")
+    id = _text("A part of the hexadecimal ID, or a whole ID in decimal.")
     key_prefix = _text(f"Only leases that have a key with this prefix. {_ESCAPES}")
     keys = serializers.ChoiceField(
         KEY_FILTERS, default="any", help_text="Only leases with or without keys."

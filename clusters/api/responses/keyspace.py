@@ -13,7 +13,7 @@ from rest_framework.serializers import (
 
 from clusters.api.responses.base import Answer, FoundAnswer
 from clusters.api.responses.derived import derived_from, described
-from clusters.api.responses.snapshot_keys import ComparedKeyAnswer
+from clusters.core.backups.import_plan import PlannedKey
 from clusters.core.backups.key_import import ImportPreview, KeySample
 from clusters.core.keyspace.formats import as_text, preview
 from clusters.core.keyspace.kubernetes import KubernetesObject
@@ -34,6 +34,7 @@ from clusters.core.keyspace.results import (
 from clusters.queries.key_access import KeyWritesView
 
 _LEASE = "The ID of the key's lease, or empty."
+_OLD_KEY = "The name in the file, or at the source of a copy."
 _NEXT = "URL of the next page."
 _PREVIEW = "The first 1,024 bytes of the value, with binary data escaped."
 
@@ -93,10 +94,28 @@ class KeySearchAnswer(Answer):
     cursor = described("Pass it to continue. Empty once all keys are searched.")
 
 
+@derived_from(PlannedKey)
+class PlannedKeyAnswer(Answer):
+    """What an import would do with one key."""
+
+    old_key = described(_OLD_KEY)
+    action = described(
+        "add, change, or equal: only the old key is deleted. Or why nothing happens: "
+        "keep (`keep_existing`), skip (its own lease), leave (a lease in the cluster) "
+        "or newer (its source was written after `revision`)."
+    )
+    state = described("missing, changed or unchanged.")
+    snapshot_size = described("Bytes of the new value.")
+    live_size = described("Bytes of the value in the cluster.")
+    lease_expired = described("The key has a lease that it cannot keep.")
+    has_live_lease = described("The key has a lease in the cluster, and keeps it.")
+
+
 @derived_from(KeySample)
 class KeySampleAnswer(Answer):
     """A key as an import would write it."""
 
+    old_key = described(_OLD_KEY)
     value = described("The start of the value, with binary data escaped as in keys.")
     size = described("Bytes of the value.")
 
@@ -108,8 +127,19 @@ class KeyImportPreviewAnswer(Answer):
     prefix = described("What the written keys have in common.")
     kept = described("Keys with another value, which `keep_existing` leaves.")
     leased = described("Keys that are skipped because they have a lease.")
-    others = described("Keys with the prefix that only the cluster has. They stay.")
-    keys = ComparedKeyAnswer(many=True, help_text="The first 50 that differ.")
+    leased_targets = described(
+        "Existing keys that have a lease, and keep it. A copy or a rename leaves them "
+        "alone unless you accept `leased_targets`."
+    )
+    others = described(
+        "Keys with the prefix that only the cluster has. They stay. Null if the "
+        "panel's etcd user may not count them."
+    )
+    keys = PlannedKeyAnswer(
+        many=True,
+        help_text="The first 50 that change, and the first 50 that are skipped.",
+    )
+    unlisted = described("Further keys that change, or are left alone for a lease.")
     format = described("As detected: etcdctl, json, yaml, workbench or copy.")
     samples = KeySampleAnswer(many=True, help_text="Up to 5 keys that are written.")
     deleted = described("Old keys that a rename deletes.")

@@ -104,6 +104,9 @@ class ConflictingKeyAnswer(Answer):
 
     source = KeySideAnswer(allow_null=True)  # type: ignore[assignment]
     target = KeySideAnswer(allow_null=True)
+    keeps_lease = described(
+        "The target's key keeps its lease, so a copy would expire with it."
+    )
     loses_lease = described("The target lacks its lease, so a copy would not expire.")
 
 

@@ -23,15 +23,20 @@ class ComparedKeyAnswer(Answer):
     lease_expired = described(
         "The key is missing or changed, and its lease no longer exists."
     )
+    has_live_lease = described("The key has a lease in the cluster.")
 
 
-@derived_from(KeyCounts)
+@derived_from(KeyCounts, exclude=["changed_leased_expired"])
 class KeyCountsAnswer(Answer):
     """The number of keys under the prefix in each state."""
 
     missing = described("Only in the snapshot.")
     changed = described("With another value in the cluster.")
     added = described("Only in the cluster.")
+    changed_leased = described(
+        "Changed keys that have a lease in the cluster. A restore leaves them alone "
+        "unless you accept `leased_targets`."
+    )
 
 
 class ComparedAtAnswer(Answer):
@@ -65,6 +70,10 @@ class KeyRestorePreviewAnswer(ComparedAtAnswer):
     keys_afterwards = IntegerField(help_text="The same after the restore.")
     restored = IntegerField(help_text="The number of keys that it would write.")
     lease_expired = IntegerField(help_text="The number of keys that it would skip.")
+    left_alone = IntegerField(
+        help_text="Further keys that it would skip, because they have a lease in the "
+        "cluster and `leased_targets` is not accepted."
+    )
     keys = ComparedKeyAnswer(many=True, help_text="The first of these keys.")
     errors = DictField(  # type: ignore[assignment]
         child=FoundAnswer(many=True),

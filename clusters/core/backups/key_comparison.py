@@ -37,7 +37,8 @@ class ComparedKey:
     """One key, in its text form. A size is None where the key does not exist.
 
     `lease_expired` means that the key is missing or changed, and that the cluster no
-    longer has the lease to which it is attached in the snapshot.
+    longer has the lease to which it is attached in the snapshot. `has_live_lease` means
+    that the key has a lease in the cluster.
     """
 
     key: str
@@ -45,11 +46,16 @@ class ComparedKey:
     snapshot_size: int | None
     live_size: int | None
     lease_expired: bool
+    has_live_lease: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class KeyCounts:
-    """The number of keys in each state, and of those with an expired lease."""
+    """The number of keys in each state, and of those with an expired lease.
+
+    `changed_leased` keys have a lease in the cluster. `changed_leased_expired` are
+    those of them whose lease in the snapshot has expired.
+    """
 
     missing: int = 0
     changed: int = 0
@@ -57,6 +63,8 @@ class KeyCounts:
     unchanged: int = 0
     missing_lease_expired: int = 0
     changed_lease_expired: int = 0
+    changed_leased: int = 0
+    changed_leased_expired: int = 0
 
     @property
     def lease_expired(self) -> int:
@@ -68,10 +76,18 @@ class KeyCounts:
         return self.changed + self.added + self.unchanged
 
     def count_restorable(self, *, changed: bool, without_lease: bool) -> int:
-        """Return how many keys a restore with these options would write."""
+        """Return how many keys a restore with these options would write.
+
+        That includes those of `count_leased_targets`, which need acceptance.
+        """
         total = self.missing + changed * self.changed
         expired = self.missing_lease_expired + changed * self.changed_lease_expired
         return total if without_lease else total - expired
+
+    def count_leased_targets(self, *, changed: bool, without_lease: bool) -> int:
+        """Return how many of the restorable keys have a lease in the cluster."""
+        skipped = 0 if without_lease else self.changed_leased_expired
+        return changed * (self.changed_leased - skipped)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -89,6 +105,11 @@ class Comparison:
     keys: tuple[ComparedKey, ...]
     next: str | None
     kubernetes: tuple[KubernetesKeys, ...] = ()
+
+    @property
+    def has_leased_targets(self) -> bool:
+        """Return whether a changed key of this page has a lease in the cluster."""
+        return any(x.has_live_lease and x.state == KeyState.CHANGED for x in self.keys)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -123,18 +144,17 @@ class ComparisonPart:
     """The result of a few seconds of comparing, which continues at `resume_at`.
 
     `counts` leave out added keys, which are the rest of `live_count`. Only the part
-    that ends the comparison has that number. `sizes` are the bytes that writing the
-    keys would take.
+    that ends the comparison has that number, and it is None if the panel's etcd user
+    may not read the whole prefix.
     """
 
     revision: int
     cluster_id: str
     counts: KeyCounts
-    live_count: int
+    live_count: int | None
     keys: tuple[ComparedKey, ...]
     resume_at: bytes | None
     kubernetes: tuple[KubernetesKeys, ...] = ()
-    sizes: KeyCounts = field(default_factory=KeyCounts)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

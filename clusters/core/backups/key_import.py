@@ -1,10 +1,10 @@
 """The request, the preview and the report of an import of keys."""
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Self
 
-from clusters.core.backups.key_comparison import ComparedKey
+from clusters.core.backups.import_plan import PlannedKey
 from clusters.core.backups.key_restore import (
     SKIP_REASONS,
     KeyOutcome,
@@ -32,35 +32,65 @@ _FORMAT_NAMES = {
 class ImportOptions:
     """How to import a file's keys with `prefix`, which `new_prefix` replaces if given.
 
-    Prefixes are in their text form. `rename` applies to a copy within one cluster.
+    Prefixes are in their text form. An empty new prefix keeps the names, and only
+    `remove_prefix` removes the old one. `rename` applies to a copy within one cluster.
     """
 
     prefix: str = ""
     new_prefix: str | None = None
+    remove_prefix: bool = False
     keep_existing: bool = False
     include_leased: bool = False
     rename: bool = False
 
     @property
     def prefixes(self) -> tuple[bytes, bytes]:
-        new = self.prefix if self.new_prefix is None else self.new_prefix
+        new = "" if self.remove_prefix else self.new_prefix or self.prefix
         return key_from_text(self.prefix), key_from_text(new)
 
     def normalize(self) -> Self:
         """Return equal options with only such characters as the database can store."""
         old, new = map(key_to_text, self.prefixes)
-        return replace(self, prefix=old, new_prefix=new)
+        return replace(self, prefix=old, new_prefix=new, remove_prefix=not new)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the stored form, whose `new_prefix` is the one that is written."""
+        stored = asdict(self.normalize())
+        del stored["remove_prefix"]
+        return stored
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
+        return cls(**stored, remove_prefix=not stored["new_prefix"])
+
+    def keep_names_of(self, shown: Self) -> Self:
+        """Return options that rename as `shown` did, if only the prefix was edited.
+
+        After `/a/` to `/b/`, the narrower `/a/x/` becomes `/b/x/`, not `/b/`.
+        """
+        (old, new), edited = shown.prefixes, self.prefixes[0]
+        target = (self.new_prefix or "", self.remove_prefix)
+        if old == new or target != (shown.new_prefix or "", shown.remove_prefix):
+            return self
+        if edited.startswith(old):
+            new += edited.removeprefix(old)
+        elif old.startswith(edited) and new.endswith(old.removeprefix(edited)):
+            new = new.removesuffix(old.removeprefix(edited))
+        else:
+            return self
+        return replace(self, new_prefix=key_to_text(new) or None, remove_prefix=not new)
 
     def keeps_leases(self, source_id: str, target_id: str) -> bool:
         """Return whether keys stay attached to leases, given both cluster IDs."""
         return self.include_leased and source_id == target_id
 
-    def to_selection(self) -> KeySelection:
+    def to_selection(self, *, overwrite_leased: bool) -> KeySelection:
         """Return the equivalent options of a restore of keys."""
         return KeySelection(
             changed=not self.keep_existing,
             # A renamed lock whose lease has ended must not return as a permanent key.
             without_lease=self.include_leased and not self.rename,
+            overwrite_leased=overwrite_leased,
         )
 
 
@@ -69,6 +99,7 @@ class KeySample:
     """A key as it will be written, with the start of its value of `size` bytes."""
 
     key: str
+    old_key: str
     value: str = field(repr=False)
     size: int
 
@@ -78,8 +109,10 @@ class ImportPreview:
     """What an import would do with its keys, which share `prefix` in the cluster.
 
     `kept` keys differ from the file, `leased` ones are skipped for their lease, and
-    `others` are only in the cluster. `keys` are the first that differ, and `samples`
-    the first that are written. A rename leaves `remaining` old keys.
+    `others` are only in the cluster. `leased_targets` have a lease in the cluster.
+    `keys` are the first that may change, of which `unlisted` more follow, and the first
+    that are skipped. `samples` are the first that are written. A rename leaves
+    `remaining` old keys.
     """
 
     revision: int
@@ -90,8 +123,10 @@ class ImportPreview:
     unchanged: int
     kept: int
     leased: int
-    others: int
-    keys: tuple[ComparedKey, ...]
+    leased_targets: int
+    others: int | None
+    keys: tuple[PlannedKey, ...]
+    unlisted: int
     problems: tuple[Problem, ...]
     format: str
     samples: tuple[KeySample, ...]

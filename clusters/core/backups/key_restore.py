@@ -1,14 +1,16 @@
 """The request and the report of a restore of single keys."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, fields, replace
 from enum import StrEnum
 from typing import Any, ClassVar, Self
 
+from clusters.core.errors import Problem, advisory_problem
 from clusters.core.keyspace.encoding import key_from_text, key_to_text
 from clusters.core.text import Text, say, say_count
 
 KEYS_SKIPPED = "keys_skipped"
+LEASED_TARGETS = "leased_targets"
 MAX_NAMED_KEYS = 20
 _MAX_NAME_LENGTH = 200
 
@@ -19,13 +21,19 @@ class KeySelection:
 
     These are `keys` if given, and otherwise the missing keys under `prefix` and, with
     `changed`, the changed ones. With `without_lease`, keys whose lease has expired are
-    restored as permanent keys instead of being skipped.
+    restored as permanent keys instead of being skipped. A key that has a lease in the
+    cluster is left alone unless `overwrite_leased` is set, and then keeps that lease.
     """
 
     prefix: str = ""
     keys: tuple[str, ...] = ()
     changed: bool = False
     without_lease: bool = False
+    overwrite_leased: bool = False
+
+    def accepting(self, accept: Collection[str]) -> Self:
+        """Return the selection of a request that accepts these warnings."""
+        return replace(self, overwrite_leased=LEASED_TARGETS in accept)
 
     @property
     def includes_changed(self) -> bool:
@@ -40,11 +48,14 @@ class KeySelection:
         prefix, *keys = (
             key_to_text(key_from_text(text)) for text in (self.prefix, *self.keys)
         )
-        return asdict(self) | {"prefix": prefix, "keys": keys}
+        stored = asdict(self) | {"prefix": prefix, "keys": keys}
+        if not self.overwrite_leased:  # a request keeps its hash across releases
+            del stored["overwrite_leased"]
+        return stored
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
-        values = {field.name: stored[field.name] for field in fields(cls)}
+        values = {x.name: stored[x.name] for x in fields(cls) if x.name in stored}
         values["keys"] = tuple(stored["keys"])
         return cls(**values)
 
@@ -55,6 +66,8 @@ class KeyOutcome(StrEnum):
     RESTORED = "restored"
     WRITTEN_SINCE = "written_since"
     LEASE_EXPIRED = "lease_expired"
+    TARGET_LEASED = "target_leased"
+    NOT_WRITABLE = "not_writable"
     TOO_LARGE = "too_large"
     NOT_IN_SNAPSHOT = "not_in_snapshot"
     # Of the old key, after a rename
@@ -69,11 +82,40 @@ class KeyOutcome(StrEnum):
 SKIP_REASONS = {
     KeyOutcome.WRITTEN_SINCE: say("written after the comparison"),
     KeyOutcome.LEASE_EXPIRED: say("lease expired"),
+    KeyOutcome.TARGET_LEASED: say(
+        "left alone for its lease in the cluster; to overwrite it, accept "
+        "leased_targets"
+    ),
+    KeyOutcome.NOT_WRITABLE: say("no permission to write"),
     KeyOutcome.TOO_LARGE: say("larger than the cluster's request limit"),
     KeyOutcome.NOT_IN_SNAPSHOT: say("not in the snapshot"),
 }
 # A key with an expired lease is not missed: etcd would have deleted it.
 _MISSED = SKIP_REASONS.keys() - {KeyOutcome.LEASE_EXPIRED}
+
+
+def leased_target_notes(count: int, *, are_written: bool) -> Iterator[Problem]:
+    """Say what happens to `count` selected keys that have a lease in the cluster.
+
+    Neither note refuses a request: without acceptance, only these keys are skipped.
+    """
+    if count and are_written:
+        text = say_count(
+            count,
+            "{count} existing key keeps its lease, so its new value expires with it.",
+            "{count} existing keys keep their leases, so their new values expire with "
+            "them.",
+        )
+        yield advisory_problem("accept", "leases_kept", text)
+    elif count:
+        text = say_count(
+            count,
+            "{count} existing key has a lease, with which its new value would expire. "
+            "It is left alone unless you accept leased_targets.",
+            "{count} existing keys have leases, with which their new values would "
+            "expire. They are left alone unless you accept leased_targets.",
+        )
+        yield advisory_problem("accept", LEASED_TARGETS, text)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -93,7 +135,7 @@ class RestoreProgress:
 
     @property
     def is_complete(self) -> bool:
-        """Return whether every key was written, except those skipped for a lease."""
+        """Return whether every key was written, except those whose lease has ended."""
         return not any(self.counts[outcome] for outcome in _MISSED)
 
     def advance(

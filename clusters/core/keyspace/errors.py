@@ -102,6 +102,28 @@ def permission_error() -> BackendError:
     )
 
 
+def unreadable_key_error(key: bytes) -> BackendError:
+    name = quote(key_to_text(key), 200)
+    return BackendError(
+        say("The panel's etcd user has no permission to read {key}.", key=name),
+        code=PERMISSION_DENIED,
+        advice=permission_error().advice,
+    )
+
+
+class WriteDeniedError(BackendError):
+    """etcd has refused a change of keys that the panel's etcd user may read."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            say("The panel's etcd user may read these keys, but not write them."),
+            code=PERMISSION_DENIED,
+            advice=say(
+                "Grant one of its roles readwrite on them, or set other credentials."
+            ),
+        )
+
+
 def refused_error(message: str) -> BackendError:
     return BackendError(
         say("etcd refused: {why}", why=quote(message)), code="key_request_refused"

@@ -123,6 +123,7 @@ class ConflictingKey:
     source: KeySide | None
     target: KeySide | None
     loses_lease: bool = False
+    keeps_lease: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

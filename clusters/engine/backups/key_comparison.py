@@ -2,14 +2,13 @@
 
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager
-from functools import partial
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from clusters.backups.import_plan import ImportPlanner, PartialPlan
 from clusters.backups.key_comparison import PartialComparison, compare_values
-from clusters.backups.key_pairs import KeyScope, KeySource
-from clusters.backups.staged_keys import StagedKeys
+from clusters.backups.key_pairs import KeyScope
 from clusters.core.backups.key_comparison import (
     COMPARE_KEYS,
     SNAPSHOT_DOWNLOADING,
@@ -42,34 +41,41 @@ def prepare_comparison(kind: str, params: Mapping[str, Any]) -> Callable[[], Any
         connect = prepare_session(cluster)
         query = from_wire(ComparisonQuery, params["query"])
         scope = KeyScope.parse(query.prefix, query.keys)
-        options = from_wire(ImportOptions, params.get("options", {}))
-        open_source: Callable[[], AbstractContextManager[KeySource]]
+        start = from_wire(bytes, params["start"])
         if "file" in params:
             staging = wiring.get_snapshot_catalog().folder.imports
-            open_source = partial(staging.open, params["file"], options)
         else:
             advice = say("Fix the destination, then compare again.")
             path, sha256 = find_snapshot_file(params["snapshot"], advice)
-            open_source = partial(_indexes.open, path, sha256, scope.prefix)
 
-    def read() -> Any:
+    def compare_snapshot() -> Any:
         with (
             refusals_as_conflicts(),
-            confirming_damage(params.get("snapshot", "")),
+            confirming_damage(params["snapshot"]),
             connect(scope.first) as session,
-            open_source() as snapshot,
+            _indexes.open(path, sha256, scope.prefix) as snapshot,
         ):
             live = RevisionKeys(session, scope.first, query.revision)
-            if isinstance(snapshot, StagedKeys):
-                ids = snapshot.cluster_id, live.cluster_id
-                live.allows_leases = options.keeps_leases(*ids)
             if kind != COMPARE_KEYS:
                 return to_wire(compare_values(snapshot, live, scope.first))
             comparison = PartialComparison(snapshot, live, query)
-            start = from_wire(bytes, params["start"])
             return to_wire(comparison.run(start, time.monotonic() + PART_SECONDS))
 
-    return read
+    def plan_import() -> Any:
+        options = ImportOptions.from_json(params["options"])
+        selection = options.to_selection(overwrite_leased=params["overwrite_leased"])
+        with (
+            refusals_as_conflicts(),
+            staging.open(params["file"], options) as keys,
+            # The etcd user may be allowed each key, but not the prefix that they share.
+            connect(first := keys.first or b"") as session,
+        ):
+            live = RevisionKeys(session, first, query.revision)
+            planner = ImportPlanner(keys, options, selection, live, cluster.name)
+            plan = PartialPlan(planner, query)
+            return to_wire(plan.run(start, time.monotonic() + PART_SECONDS))
+
+    return plan_import if "file" in params else compare_snapshot
 
 
 @contextmanager

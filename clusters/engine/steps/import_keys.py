@@ -1,24 +1,30 @@
 """The step that imports, copies or renames keys: a restore from a staged file."""
 
-from collections.abc import Iterator
-from itertools import repeat
+from collections.abc import Iterable
+from itertools import chain, repeat
 
-from clusters.backups.key_pairs import KeyScope, Window
+from clusters.backups.import_plan import ImportPlanner
+from clusters.backups.key_pairs import KeyPair, KeyScope, Window
 from clusters.backups.key_restore import KeyWriter, Outcomes, delete_sources
-from clusters.core.backups.key_comparison import KeyState, estimate_size
+from clusters.core.backups.import_plan import WRITING, KeyAction
+from clusters.core.backups.key_comparison import estimate_size
 from clusters.core.backups.key_import import FREE_SPACE, ImportOptions, ImportProgress
 from clusters.core.backups.key_restore import KeyOutcome
 from clusters.core.errors import BackendError
 from clusters.core.keyspace.encoding import NUL, prefix_range
 from clusters.core.keyspace.errors import request_too_large_error
 from clusters.core.keyspace.limits import MAX_VALUE_BYTES
-from clusters.core.keyspace.wire import from_wire
 from clusters.core.text import say
 from clusters.engine.steps.restore_keys import KeyRestore, WriteKeys
 from clusters.etcd.revision_keys import ConditionalDelete, RevisionKeys
 
 # A rename reports these under the old name, since it creates no key with the new one.
 _ABOUT_OLD_KEY = frozenset({KeyOutcome.LEASE_EXPIRED, KeyOutcome.TOO_LARGE})
+_SKIPS = {
+    KeyAction.SKIP: KeyOutcome.LEASE_EXPIRED,
+    KeyAction.LEAVE: KeyOutcome.TARGET_LEASED,
+    KeyAction.NEWER: KeyOutcome.WRITTEN_SINCE,
+}
 
 
 class _KeyImport(KeyRestore):
@@ -31,36 +37,46 @@ class _KeyImport(KeyRestore):
     )
 
     def run(self) -> bool:
-        self._options = from_wire(ImportOptions, self._request["options"])
+        self._options = ImportOptions.from_json(self._request["options"])
         staging = self._job.backends.catalog.folder.imports
         with staging.open(self._request["file"], self._options) as self._keys:
-            scope, selection = KeyScope(self._keys.prefix), self._options.to_selection()
-            is_done = self._write_with_retries(self._keys, scope, selection)
+            # An earlier release stored no such decision.
+            overwrites = self._request.get("overwrite_leased", not self._keys.is_copy)
+            self._selection = self._options.to_selection(overwrite_leased=overwrites)
+            scope = KeyScope(self._keys.prefix)
+            is_done = self._write_with_retries(self._keys, scope, self._selection)
         if is_done and self.progress.counts[KeyOutcome.TOO_LARGE]:
             raise request_too_large_error()  # a script must not take it for complete
         return is_done
 
+    def _get_readable_key(self, scope: KeyScope) -> bytes:
+        return self._keys.first or scope.first
+
     def _restore(
         self, live: RevisionKeys, writer: KeyWriter, window: Window
     ) -> Outcomes:
-        live.allows_leases = self._options.keeps_leases(
-            self._keys.cluster_id, live.cluster_id
-        )
-        self._require_space(live, window)
-        writer.get_old_key = self._keys.get_old_key if self._options.rename else None
-        written = set()
-        leases = {x.key: x.stored.lease for x in window.pairs if x.stored is not None}
-        for key, outcome in writer.restore(window.pairs):
+        keys, renames = self._keys, self._options.rename
+        name = self._job.spec.name
+        planner = ImportPlanner(keys, self._options, self._selection, live, name)
+        pairs = {x.key: x for x in window.pairs if x.stored is not None}
+        actions = {key: planner.decide(pair) for key, pair in pairs.items()}
+        writes = [pairs[key] for key, action in actions.items() if action in WRITING]
+        self._require_space(live, writes)
+        writer.get_old_key = keys.get_old_key if renames else None
+        copied = {key for key, action in actions.items() if action == KeyAction.EQUAL}
+        skipped = [(key, _SKIPS[x]) for key, x in actions.items() if x in _SKIPS]
+        for key, outcome in chain(skipped, writer.restore(writes)):
             if outcome == KeyOutcome.RESTORED:
-                written.add(key)
-                if leases[key] and not live.has_lease(leases[key]):
+                copied.add(key)
+                if planner.loses_lease(pairs[key]):
                     yield key, KeyOutcome.LEASE_DROPPED
-            is_old = self._options.rename and outcome in _ABOUT_OLD_KEY
-            yield self._keys.get_old_key(key) if is_old else key, outcome
-        if self._options.rename:
-            deletes = self._find_copied(window, written)
+            is_old = renames and outcome in _ABOUT_OLD_KEY
+            is_old |= actions[key] == KeyAction.NEWER
+            yield keys.get_old_key(key) if is_old else key, outcome
+        if renames:
+            deletes = (self._build_delete(pairs[key]) for key in sorted(copied))
             yield from delete_sources(live, deletes, self._job.guard)
-            if window.end > self._keys.last and leases:
+            if window.end > keys.last and pairs:
                 remaining = self._count_old_keys(live)
                 yield from repeat((b"", KeyOutcome.SOURCE_REMAINS), remaining)
 
@@ -73,28 +89,17 @@ class _KeyImport(KeyRestore):
         copies = last.startswith(old) and live.count_current(last, last + NUL)
         return live.count_current(*prefix_range(old)) - copies
 
-    def _find_copied(
-        self, window: Window, written: set[bytes]
-    ) -> Iterator[ConditionalDelete]:
-        for pair in window.pairs:
-            stored = pair.stored
-            is_equal = pair.state == KeyState.UNCHANGED
-            if pair.key in written or (
-                is_equal and (self._options.include_leased or not stored.lease)
-            ):
-                old_key = self._keys.get_old_key(pair.key)
-                yield ConditionalDelete(
-                    old_key, stored.mod_revision, pair.key, stored.value, stored.lease
-                )
-
-    def _require_space(self, live: RevisionKeys, window: Window) -> None:
-        """Stop before the alarm NOSPACE, which would refuse every client's writes."""
-        selection, quota = self._options.to_selection(), self._request["quota"]
-        needed = sum(
-            estimate_size(pair.key, pair.stored.value)
-            for pair in window.pairs
-            if selection.includes(pair.state)
+    def _build_delete(self, pair: KeyPair) -> ConditionalDelete:
+        stored, old_key = pair.stored, self._keys.get_old_key(pair.key)
+        lease = pair.live_lease or stored.lease
+        return ConditionalDelete(
+            old_key, stored.mod_revision, pair.key, stored.value, lease
         )
+
+    def _require_space(self, live: RevisionKeys, written: Iterable[KeyPair]) -> None:
+        """Stop before the alarm NOSPACE, which would refuse every client's writes."""
+        quota = self._request["quota"]
+        needed = sum(estimate_size(pair.key, pair.stored.value) for pair in written)
         if not (quota and needed):
             return
         # Twice the estimate, since some sizes of values leave half of each page empty.

@@ -16,6 +16,7 @@ from clusters.core.backups.key_restore import (
 )
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError, PanelError, Unavailable
+from clusters.core.keyspace.errors import WriteDeniedError
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.text import Text, say
 from clusters.engine import shutdown
@@ -92,9 +93,10 @@ class KeyRestore:
     def _write(self, keys: KeySource, scope: KeyScope, selection: KeySelection) -> bool:
         job, request = self._job, self._request
         connect = prepare_session(Cluster.objects.get(name=job.spec.name))
-        with connect(scope.first) as session, ExitStack() as stack:
+        first = self._get_readable_key(scope)
+        with connect(first) as session, ExitStack() as stack:
             live = RevisionKeys(
-                session, scope.first, request["revision"], request["cluster_id"]
+                session, first, request["revision"], request["cluster_id"]
             )
             writer = KeyWriter(live, selection, job.guard)
             start = self.progress.resume_at
@@ -112,6 +114,9 @@ class KeyRestore:
                 if self._must_stop():
                     return False
         return True
+
+    def _get_readable_key(self, scope: KeyScope) -> bytes:
+        return scope.first
 
     def _restore(
         self, live: RevisionKeys, writer: KeyWriter, window: Window
@@ -142,6 +147,8 @@ class WriteKeys(StepHandler):
         restore = self.attempt(job, request, stored)
         try:
             if restore.run():
+                if restore.progress.counts[KeyOutcome.NOT_WRITABLE]:
+                    raise WriteDeniedError
                 job.scratch[_FINISHED] = "yes"
         except PanelError as error:
             text = say("{first} {second}", first=error.text, second=restore.describe())

@@ -86,6 +86,21 @@ class KeySession(Closing):
             if error.code == errors.NO_QUORUM:  # rejected before it was proposed
                 raise
             raise errors.unconfirmed_error() from error
+        except BackendError as error:
+            if error.code == errors.PERMISSION_DENIED and self._may_compare(request):
+                raise errors.WriteDeniedError from error
+            raise
+
+    def _may_compare(self, request: Any) -> bool:
+        """Return whether the user may read the keys that a change is conditional on."""
+        if not request.compare:
+            return False
+        try:
+            reading = etcdrpc.TxnRequest(compare=request.compare)
+            self._call(self._client.kvstub.Txn, reading)
+        except BackendError:
+            return False
+        return True
 
     def grant_lease(self, ttl: int) -> int:
         request = etcdrpc.LeaseGrantRequest(TTL=ttl)

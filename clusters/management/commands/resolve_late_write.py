@@ -77,6 +77,10 @@ class Command(PanelCommand):
             yield each.key
             yield "  " + _("source: %s") % _describe_side(each.source)
             yield "  " + _("target: %s") % _describe_side(each.target)
+            if each.keeps_lease:
+                yield "  " + _(
+                    "The target's key keeps its lease, so a copy would expire with it."
+                )
             if each.loses_lease:
                 yield "  " + _(
                     "The target lacks its lease, so a copy would not expire."

@@ -4,9 +4,11 @@ from dataclasses import asdict, replace
 from typing import Any
 from urllib.parse import urlencode
 
+from django.contrib import messages
 from django.http import HttpRequest, HttpResponse, QueryDict
 from django.shortcuts import redirect
 from django.urls import reverse
+from django.utils.translation import gettext
 from django.views.decorators.cache import never_cache
 from django.views.decorators.csrf import csrf_exempt, csrf_protect
 from django.views.decorators.http import require_http_methods
@@ -16,6 +18,7 @@ from clusters.actions.keyspace import staging
 from clusters.actions.keyspace.imports import import_keys, preview_import
 from clusters.actions.policy import authorize_action
 from clusters.core.backups.key_import import MAX_FILE_BYTES, ImportOptions
+from clusters.core.backups.key_restore import LEASED_TARGETS
 from clusters.core.errors import NotFoundError, PanelError
 from clusters.core.keyspace.import_formats import ReadOptions
 from clusters.core.keyspace.parameters import check_query_encoding, field_error
@@ -30,7 +33,7 @@ from clusters.web.parameters import text_param
 from clusters.web.responses import get_actor
 
 _MAX_CLUSTERS = 200
-_FLAGS = ("keep_existing", "include_leased", "rename")
+_FLAGS = ("remove_prefix", "keep_existing", "include_leased", "rename")
 
 
 # The CSRF check reads the body, so it runs only after the upload handler is set.
@@ -76,7 +79,7 @@ def copy(request: HttpRequest, name: str) -> HttpResponse:
     authorize_action(actor, import_keys)
     check_query_encoding(request.META.get("QUERY_STRING", ""))
     prefix = key or request.GET.get("prefix", "")
-    options = replace(_parse_options(request.POST), prefix=prefix)
+    options = _parse_options(request.POST, prefix)
     target = text_param(request.POST, "cluster") or queries.cluster_row(name).name
     failure = None
     if request.method == "POST":
@@ -112,16 +115,21 @@ def preview(request: HttpRequest, name: str, file_id: str) -> HttpResponse:
             failure = error
     context: dict[str, Any] = {"back": prefix_url(name)}
     try:
+        context["is_copy"] = staging.is_copy(get_actor(request), name, file_id)
         found = preview_import(get_actor(request), name, file_id, options)
     except NotFoundError:
         raise
     except PanelError as error:
         failure = error
     else:
-        if options.new_prefix is None:  # offer the file's folder for replacement
-            folder = parent_prefix(f"{found.prefix}_")
-            options = replace(options, prefix=folder, new_prefix=folder)
-        problems = [(each, translate(each.text)) for each in found.problems]
+        if not request.GET:  # offer the file's folder for replacement
+            options = replace(options, prefix=parent_prefix(f"{found.prefix}_"))
+        problems = [
+            (x, translate(x.text), x.needs_acceptance or x.code == LEASED_TARGETS)
+            for x in found.problems
+        ]
+        context["rows"] = [(x, translate(x.describe_action())) for x in found.keys]
+        context["has_new_names"] = len(set(options.prefixes)) > 1
         is_refused = not all(each.can_accept for each in found.problems)
         context |= {"found": found, "problems": problems, "is_refused": is_refused}
         context["format"] = translate(found.describe_format())
@@ -136,7 +144,14 @@ def _submit(
     if data.get("intent") == "discard":
         staging.discard_file(actor, name, file_id)
         return redirect(prefix_url(name))
-    if (options := _parse_options(data)) != shown or data.get("intent") != "import":
+    options = _parse_options(data, shown=shown)
+    if options != shown or data.get("intent") != "import":
+        if data.get("intent") == "import":
+            text = gettext(
+                "Nothing was written, because you changed the fields. Check the new "
+                "preview."
+            )
+            messages.warning(request, text)
         return redirect(f"{request.path}?{_to_query(options)}")
     operation = import_keys(
         actor,
@@ -150,10 +165,19 @@ def _submit(
     return redirect("operation", operation_id=operation.pk)
 
 
-def _parse_options(values: QueryDict) -> ImportOptions:
-    flags = {flag: flag in values for flag in _FLAGS}
-    prefix, new_prefix = values.get("prefix", ""), values.get("new_prefix")
-    return ImportOptions(prefix=prefix, new_prefix=new_prefix, **flags)
+def _parse_options(
+    values: QueryDict, prefix: str | None = None, shown: ImportOptions | None = None
+) -> ImportOptions:
+    """Leave out a new prefix that keeps the names: it must not outlast its prefix."""
+    options = ImportOptions(
+        prefix=values.get("prefix", "") if prefix is None else prefix,
+        new_prefix=values.get("new_prefix"),
+        **{flag: flag in values for flag in _FLAGS},
+    )
+    if shown and options.prefix != shown.prefix:
+        options = options.keep_names_of(shown)
+    keeps_names = options.new_prefix in {"", options.prefix}
+    return replace(options, new_prefix=None) if keeps_names else options
 
 
 def _to_query(options: ImportOptions) -> str:

@@ -1,5 +1,6 @@
 """Fixtures for restoring keys: one real etcd, and a worker's live reads in a thread."""
 
+import json
 import uuid
 from contextlib import contextmanager
 
@@ -9,6 +10,7 @@ from celery import current_app
 from clusters import actions
 from clusters.actions.backups.key_comparison import compare_snapshot
 from clusters.actions.backups.key_restore import restore_keys
+from clusters.actions.keyspace import staging
 from clusters.core.backups.key_comparison import ComparisonQuery
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.keyspace.encoding import prefix_range
@@ -89,6 +91,12 @@ class Keys:
 
     def restore(self, compared=None, **selection):
         return self.finish(self.request_restore(compared, **selection))
+
+
+def stage(content):
+    content = json.dumps(content).encode() if isinstance(content, dict) else content
+    with staging.receive_keys(ACTOR, "prod") as incoming:
+        return incoming.stage([content])
 
 
 @pytest.fixture(scope="module")

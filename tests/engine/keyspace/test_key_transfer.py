@@ -37,6 +37,7 @@ from clusters.queries.audit.filters import AuditFilter
 from clusters.web.timeline import build_timeline
 from tests.engine.conftest import ACTOR
 from tests.engine.keyspace import key_restore
+from tests.engine.keyspace.key_restore import stage
 from tests.support import builders
 
 pytestmark = pytest.mark.real
@@ -50,12 +51,6 @@ BINARY = {name.encode("latin-1"): value for name, value in VALUES.items()}
 
 def read_export(prefix, *args):
     return b"".join(export_prefix(ACTOR, "prod", prefix, *args).chunks)
-
-
-def stage(content):
-    content = json.dumps(content).encode() if isinstance(content, dict) else content
-    with staging.receive_keys(ACTOR, "prod") as incoming:
-        return incoming.stage([content])
 
 
 def run(keys, file_id, revision=0, accept=(), **options):
@@ -252,7 +247,7 @@ def test_a_rename_deletes_only_copied_and_unchanged_keys(keys, monkeypatch):
     old, new, restore = f"{keys.prefix}old/", f"{keys.prefix}new/", KeyWriter.restore
     file_id = staging.stage_copy(ACTOR, "prod", "prod", old)
     for target in (old, f"{old}sub/", keys.prefix):
-        with pytest.raises(SpecError, match="does not overlap"):
+        with pytest.raises(SpecError, match=r"does not overlap|differs from"):
             run(keys, file_id, prefix=old, new_prefix=target, rename=True)
 
     def race(self, pairs):
@@ -523,7 +518,7 @@ def test_rest_imports_once_and_copies(keys, client, ann):
     url = f"{reverse('api:key_import', args=['prod'])}?new_prefix={keys.prefix}"
     dry = client.post(f"{url}&dry_run=true", "a: 010\n", "text/plain").json()
     assert (dry["added"], dry["errors"], staged_files()) == (1, {}, [])
-    sample = {"key": f"{keys.prefix}a", "value": "010", "size": 3}
+    sample = {"key": f"{keys.prefix}a", "old_key": "a", "value": "010", "size": 3}
     assert (dry["format"], dry["samples"]) == ("yaml", [sample])
     assert "warnings" not in dry
     nested = client.post(

@@ -417,6 +417,21 @@ def test_a_key_whose_lease_the_target_lacks_is_overwritten_without_it(pair):
     assert target.values == source.values
 
 
+def test_an_overwritten_key_keeps_the_lease_that_it_has_on_the_target(pair):
+    source, target = pair
+    target.client.lease(600, 9)
+    source.write({"both": b"source"})
+    target.write({"both": b"target"}, 9)
+    assert copy() == {"both": "changed_on_target"}
+    shown = read_conflict(ACTOR, "old", "both")
+    assert [one.keeps_lease for one in shown.keys] == [True]
+
+    overwrite(shown, "both")
+
+    value, stored = target.client.get("both")
+    assert (value, stored.lease_id) == (b"source", 9)
+
+
 @pytest.mark.parametrize("side", [0, 1])
 def test_nothing_is_overwritten_if_a_lease_ended_after_it_was_shown(pair, side):
     source, target = pair

@@ -153,7 +153,7 @@ def _start(actor: Actor, name: str, file_id: str, **given: Any) -> Response:
             return accepted_response(
                 import_keys(*subjects, revision=revision, accept=accept)
             )
-        found = preview_import(*subjects, revision)
+        found = preview_import(*subjects, revision, accept=accept)
     finally:
         staging.discard_file(actor, name, file_id)
     errors = unaccepted_problems(report_advisory(found.problems), accept)
