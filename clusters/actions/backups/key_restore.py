@@ -27,7 +27,7 @@ from clusters.core.backups.key_comparison import (
     KeyCounts,
     KeyState,
 )
-from clusters.core.backups.key_restore import KeySelection
+from clusters.core.backups.key_restore import KeySelection, leased_target_notes
 from clusters.core.backups.key_validation import (
     other_cluster_warning,
     revision_problems,
@@ -46,6 +46,7 @@ from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.guards.external_rules import require_permitted
 from clusters.models.operation import OperationKind
+from clusters.queries.advisory import report_advisory
 from clusters.queries.backups.restore_validation import unusable_problems
 
 _CLUSTER_ID = re.compile(r"[0-9a-f]{0,16}")
@@ -67,6 +68,7 @@ class KeyRestorePreview:
     cluster_id: str
     restored: int
     lease_expired: int
+    left_alone: int = 0
     keys: tuple[ComparedKey, ...]
     problems: tuple[Problem, ...] = ()
 
@@ -103,6 +105,12 @@ def preview_key_restore(
         if group.is_selected(selection) and not group.is_written(selection):
             restored -= group.count
             returning -= 0 if group.is_changed else group.count
+    leased = counts.count_leased_targets(
+        changed=changed, without_lease=selection.without_lease
+    )
+    overwrites = selection.accepting(accept).overwrite_leased
+    report_advisory(leased_target_notes(leased, are_written=overwrites))
+    left_alone = 0 if overwrites else leased
     warnings = (
         *kubernetes_warnings(found.kubernetes, selection),
         *_source_warnings(cluster, row),
@@ -112,7 +120,8 @@ def preview_key_restore(
         keys_afterwards=counts.live + returning,
         revision=found.revision,
         cluster_id=found.cluster_id,
-        restored=restored,
+        restored=restored - left_alone,
+        left_alone=left_alone,
         lease_expired=selected - restored,
         keys=tuple(key for key in found.keys if key.state in RESTORABLE),
         problems=unaccepted_problems(warnings, accept),
@@ -138,7 +147,7 @@ def restore_keys(
     cluster is restored, after which the same revision may hold other data.
     """
     cluster, row = find_subjects(actor, name, snapshot_id)
-    kind = OperationKind.RESTORE_KEYS
+    kind, selection = OperationKind.RESTORE_KEYS, selection.accepting(accept)
     require_permitted(name, kind)
     problems = [*selection_problems(selection), *revision_problems(revision, minimum=1)]
     if not _CLUSTER_ID.fullmatch(cluster_id):

@@ -132,6 +132,7 @@ def restore_point_keys(
     kind, target = OperationKind.RESTORE_KEYS, moment.parse(name)
     cluster = target.require_cluster()
     require_permitted(name, kind)
+    selection = selection.accepting(accept)
     problems = (*point_key_problems(selection), *revision_problems(revision, minimum=0))
     require_accepted(problems, accept)
     request = {

@@ -807,6 +807,9 @@ OPERATIONS |= {
         ),
         on_external=ExternalUse.NEVER,
     ),
+    "copy keys": _variant(
+        "import_keys", title=lambda name: say("Copy keys into {name}", name=name)
+    ),
     "rename": _variant(
         "import_keys", title=lambda name: say("Rename keys of {name}", name=name)
     ),
@@ -822,8 +825,9 @@ _RESTORE_VARIANTS = {
 
 def get_variant(kind: str, request: Mapping[str, Any]) -> str:
     """Return the row of a stored operation, which for most is their kind."""
-    if kind == "import_keys" and request.get("options", {}).get("rename"):
-        return "rename"
+    if kind == "import_keys":
+        copy = "copy keys" if request.get("is_copy") else kind
+        return "rename" if request.get("options", {}).get("rename") else copy
     if kind == "snapshot" and "analysis" in request:  # which is not a backup
         return "analysis"
     if kind == "disconnect" and "hand_over" in request:

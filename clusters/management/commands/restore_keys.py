@@ -229,7 +229,8 @@ class Command(RestoreCommand):
             return
         for line in key_table(preview.keys):
             self.print_line(line)
-        if more := preview.restored + preview.lease_expired - len(preview.keys):
+        skipped = preview.lease_expired + preview.left_alone
+        if more := preview.restored + skipped - len(preview.keys):
             self.print_line(_("Not listed: %s") % more)
         self.print_line(_("Keys to restore: %s") % preview.restored)
         if preview.lease_expired and args.without_lease:
