@@ -17,6 +17,7 @@ from clusters.actions.tls.client_certificates import require_issuer, sign_certif
 from clusters.core.auth.applications import (
     ApplicationRequest,
     Login,
+    find_application,
     resolve_application,
     validate_application,
 )
@@ -53,7 +54,7 @@ def add_application(
     Elsewhere, the warning `prefix_not_enforced` must be accepted.
 
     Repeating an interrupted request completes it. Once the user exists, that needs the
-    warning `application_exists` accepted.
+    warning `application_exists` accepted, and changes no permission.
     """
     cluster, has_tls = find_cluster(name), issues_certificates(name)
     if problems := tuple(validate_application(request, has_tls=has_tls)):
@@ -71,7 +72,8 @@ def add_application(
         name=application.name,
         password=password,
         no_password=not has_password,
-        grant=(application.permission,),
+        grant=() if request.must_exist else (application.permission,),
+        has_default_prefix=request.prefix is None,
         accept=request.accept,
     )
     was_enforced = is_auth_enabled(name)
@@ -84,7 +86,8 @@ def add_application(
             actor, name, application.name, for_gateway=has_password, days=request.days
         )
     return AddedApplication(
-        application=application,
+        application=find_application(application.name, state, application.login)
+        or application,
         is_enforced=state.enabled,
         enabled_authentication=turned_on,
         password=password,

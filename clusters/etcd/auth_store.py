@@ -38,6 +38,10 @@ class AuthStore(Protocol):
         """Return whether the user can log in; authentication must be on."""
         ...
 
+    def is_folder(self, key: bytes) -> bool:
+        """Return whether the key does not exist, but keys under KEY/ do."""
+        ...
+
 
 class EtcdAuthStore(MemberClient):
     """The Auth service of the member at HOST:PORT."""
@@ -81,8 +85,22 @@ class EtcdAuthStore(MemberClient):
                 raise
         return True
 
+    def is_folder(self, key: bytes) -> bool:
+        from clusters.etcd.compat import etcdrpc
+
+        with self._open("KVStub") as stub:
+
+            def has_keys(keys: KeyRange) -> bool:
+                request = etcdrpc.RangeRequest(
+                    key=keys.key, range_end=keys.end, count_only=True
+                )
+                return bool(stub.Range(request, timeout=_CALL_SECONDS).count)
+
+            under = KeyRange.of_prefix(key + b"/")
+            return not has_keys(KeyRange(key)) and has_keys(under)
+
     @contextmanager
-    def _open(self) -> Iterator[Any]:
+    def _open(self, service: str = "AuthStub") -> Iterator[Any]:
         from clusters.etcd.auth import open_member
         from clusters.etcd.compat import etcdrpc, grpc
 
@@ -90,7 +108,7 @@ class EtcdAuthStore(MemberClient):
             self._host, self._port, _CALL_SECONDS, self._login, self._trust
         )
         try:
-            yield etcdrpc.AuthStub(client.auth_channel)
+            yield getattr(etcdrpc, service)(client.auth_channel)
         except grpc.RpcError as error:
             message = str(error.details() or error.code().name)
             if auth_error := translate_auth_error(message, self._login):

@@ -35,6 +35,9 @@ class FakeAuthStore:
     def accepts(self, login: EtcdLogin) -> bool:
         return self._load()[1].get(login.user) == login.password
 
+    def is_folder(self, key: bytes) -> bool:  # noqa: ARG002 (its keys have no names)
+        return False
+
     def _load(self) -> tuple[AuthState, dict[str, str]]:
         stored, active = call_fake(self._socket_path, "member_auth", self._endpoint)
         if not stored:

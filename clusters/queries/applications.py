@@ -6,7 +6,7 @@ from clusters.core.auth.applications import Application, Login, find_application
 from clusters.core.auth.enforcement import find_sign_of_clients, not_enforced_warning
 from clusters.core.auth.state import AuthState
 from clusters.core.errors import Problem, field_error
-from clusters.core.text import say
+from clusters.core.text import NOTHING, join_sentences, say
 from clusters.core.tls.client_certificates import issuing_generation
 from clusters.queries.authentication import cluster_clients, is_auth_enabled
 from clusters.queries.cluster_rows import find_cluster
@@ -40,6 +40,7 @@ class ApplicationView:
 
     name: str
     prefix: str
+    access: str
     login: str
     example_key: str
     is_enforced: bool
@@ -65,6 +66,7 @@ def application_view(cluster_name: str, added: AddedApplication) -> ApplicationV
     return ApplicationView(
         name=application.name,
         prefix=application.prefix,
+        access=describe_application(application),
         login=application.login.value,
         example_key=application.example_key,
         is_enforced=is_enforced,
@@ -75,14 +77,26 @@ def application_view(cluster_name: str, added: AddedApplication) -> ApplicationV
     )
 
 
+def describe_application(application: Application) -> str:
+    """Say what it may do, and whether that suffices for the examples."""
+    note = say(
+        "The examples write and read the key {key}, which that does not allow.",
+        key=application.example_key,
+    )
+    text = join_sentences(
+        application.access, NOTHING if application.can_write else note
+    )
+    return translate(text)
+
+
 def find_application_example(
     cluster: ClusterPage, language: str, location: str, name: str, state: AuthState
 ) -> Example:
     """Return an example of the application with this name, or raise SpecError."""
     if not (found := existing_application(cluster.name, name.strip(), state)):
         text = say(
-            "The panel knows no application named {name}: a user with only a role of "
-            "its name, which has one prefix.",
+            "The panel knows no application named {name}: a user with a role of its "
+            "own name.",
             name=name,
         )
         raise field_error("application", "no_such_application", text)

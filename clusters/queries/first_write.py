@@ -76,7 +76,7 @@ def first_write_command(
     """
     application = added.application
     view = cluster.require_locations().get(location)
-    if not view.urls:
+    if not view.urls or not application.can_write:
         return ""
     # While authentication is off, etcdctl would log a warning about the password.
     wants_login = application.login == Login.PASSWORD and added.is_enforced

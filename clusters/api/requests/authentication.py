@@ -43,10 +43,12 @@ def _roles(help_text: str) -> BoundedListField:
 
 
 class AcceptQuery(StrictSerializer):
-    """The warning to accept for a removal."""
+    """The warnings to accept for a removal."""
 
     accept = StrictCharField(
-        default="", help_text="`certificates_refused`, to accept that warning."
+        default="",
+        help_text="Codes of warnings to accept, separated by commas: "
+        "`certificates_refused`, `access_remains`.",
     )
 
 
@@ -79,6 +81,7 @@ class NewEtcdUserBody(StrictSerializer):
     password = _password("At most 72 bytes. Required unless `no_password` is true.")
     no_password = optional_flag("The user authenticates only by a client certificate.")
     roles = _roles("Roles to grant.")
+    accept = optional_list(_ACCEPT_HELP)
 
 
 class EtcdUserChangeBody(StrictSerializer):
@@ -121,6 +124,7 @@ class NewEtcdRoleBody(StrictSerializer):
 
     name = StrictCharField(max_length=MAX_NAME_LENGTH, help_text="Name of the role.")
     permissions = _permissions("Permissions to grant.")
+    accept = optional_list(_ACCEPT_HELP)
 
 
 class EtcdRoleChangeBody(StrictSerializer):

@@ -20,6 +20,8 @@ class ApplicationAnswer(Answer):
     """A new application, with the only copy of its secrets."""
 
     name = described("The name of its etcd user and role.")
+    prefix = described("The prefix of the examples; `access` tells what it may do.")
+    access = described("Its permissions, in words. New credentials do not change them.")
     login = described("`certificate` or `password`.")
     example_key = described("The key that the examples write.")
     is_enforced = described("False while authentication is off.")

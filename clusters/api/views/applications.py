@@ -28,7 +28,7 @@ class Applications(ClusterApiView):
         summary="Add an application: a role, a user, credentials and examples",
         description="The password and the key are returned only this once. To "
         "complete an interrupted request or get new credentials, repeat it with "
-        "`application_exists` in `accept`.",
+        "`application_exists` in `accept`. It then keeps its permissions.",
         request=NewApplicationBody,
         responses={201: OpenApiResponse(ApplicationAnswer, "The new application.")},
     )

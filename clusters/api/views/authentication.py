@@ -66,7 +66,7 @@ class AuthApiView(ManagedClusterApiView):
 
     def remove(self, cluster: str, kind: ChangeKind, name: str) -> Response:
         accept = parse_query(self.request, AcceptQuery)["accept"]
-        self.change(cluster, kind, name=name, accept=(accept,))
+        self.change(cluster, kind, name=name, accept=tuple(accept.split(",")))
         return Response(status=status.HTTP_204_NO_CONTENT)
 
 

@@ -19,7 +19,6 @@ def access_warnings(
     if change.kind == ChangeKind.ADD_USER:
         yield from _user_warnings(change, clients, after)
     if change.kind == ChangeKind.ADD_APPLICATION:
-        yield from _prefix_warnings(change.name, change.grant[0].keys, after)
         yield from _earlier_certificate_warnings(change.name, clients)
 
 
@@ -61,15 +60,15 @@ def _user_warnings(
         yield advisory_warning("user_without_access", text)
     if change.no_password and clients.tls == TlsMode.OFF:
         text = say(
-            "The cluster has no TLS, so a user without a password cannot log in, and "
-            "etcd cannot add a password later. Give it one, or add an application "
-            "({add}).",
+            "The cluster has no TLS, so a user without a password cannot log in. Give "
+            "it one, or add an application ({add}).",
             add=_add_command(clients),
         )
         yield advisory_warning("user_cannot_log_in", text)
 
 
-def _prefix_warnings(role: str, keys: KeyRange, after: AuthState) -> Iterator[Problem]:
+def prefix_warnings(role: str, keys: KeyRange, state: AuthState) -> Iterator[Problem]:
+    """Yield the warnings about the prefix of a new application."""
     prefix = format_key(keys.key)
     if prefix == "/":
         text = say(
@@ -87,7 +86,7 @@ def _prefix_warnings(role: str, keys: KeyRange, after: AuthState) -> Iterator[Pr
         yield warning("prefix_wide", text)
     sharing = [
         other
-        for other, permissions in after.roles.items()
+        for other, permissions in state.roles.items()
         if other not in {role, ROOT}
         and any(
             p.keys.scope != Scope.ALL and p.keys.overlaps(keys) for p in permissions

@@ -6,6 +6,7 @@ from enum import StrEnum
 
 from clusters.core.auth.change import MAX_KEY_BYTES
 from clusters.core.auth.clients import warning
+from clusters.core.auth.descriptions import describe_access
 from clusters.core.auth.permissions import (
     Access,
     KeyRange,
@@ -14,10 +15,14 @@ from clusters.core.auth.permissions import (
     format_key,
     parse_key,
 )
-from clusters.core.auth.state import ALL_KEYS_ROLE, AuthState
+from clusters.core.auth.state import ALL_KEYS_ROLE, ROOT, AuthState
 from clusters.core.errors import Problem, field_problem
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.core.tls.client_certificates import DEFAULT_DAYS, validate_request
+
+PASSWORD_REPLACED = say(
+    "A new password replaces the present one, which then stops working."
+)
 
 
 class Login(StrEnum):
@@ -32,11 +37,33 @@ class Login(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Application:
-    """An application; `prefix` is in the notation of `format_key`."""
+    """An application; `prefix` is in the notation of `format_key`.
+
+    Once its roles were changed, it has `permissions`, and `prefix` is the one that
+    suits the examples best, or empty.
+    """
 
     name: str
     prefix: str
     login: Login
+    permissions: tuple[Permission, ...] | None = None
+
+    @property
+    def can_write(self) -> bool:
+        """Return whether it may write and read the key of the examples."""
+        wanted = Permission(KeyRange(self.example_key.encode()))
+        held = (self.permission,) if self.permissions is None else self.permissions
+        return any(each.covers(wanted) for each in held)
+
+    @property
+    def access(self) -> Text:
+        if self.permissions is not None:
+            return describe_access(self.name, self.permissions)
+        return say(
+            "The etcd user {user} may read and write the keys under {prefix}.",
+            user=self.name,
+            prefix=self.prefix,
+        )
 
     @property
     def permission(self) -> Permission:
@@ -56,6 +83,9 @@ class Application:
 class ApplicationRequest:
     """An application to add. Without `prefix`, it gets /NAME/. Without `login`, it gets
     a certificate if the cluster has TLS. `days` is the certificate's lifetime.
+
+    One that exists gets new credentials, and keeps its access. With `must_exist`, none
+    is added.
     """
 
     name: str
@@ -63,6 +93,7 @@ class ApplicationRequest:
     login: str = ""
     days: int = DEFAULT_DAYS
     accept: tuple[str, ...] = ()
+    must_exist: bool = False
 
 
 def validate_application(
@@ -103,12 +134,24 @@ def find_application(
     name: str, state: AuthState, login: Login = Login.PASSWORD
 ) -> Application | None:
     """Return the application that a user is; etcd does not tell how it logs in."""
-    permissions = state.roles.get(name, ())
-    is_alone = state.users.get(name) == (name,) and len(permissions) == 1
-    if not is_alone or not _is_writable_prefix(permissions[0]):
+    if not is_application(name, state):
         return None
-    prefix = format_key(permissions[0].keys.key)
-    return Application(name=name, prefix=prefix, login=login)
+    held = state.permissions_of(name)
+    # Those of its own role first, since it was added with one of them
+    prefixes = [p for p in (*state.roles.get(name, ()), *held) if _is_text_prefix(p)]
+    best = min(prefixes, key=lambda p: p.access != Access.READWRITE, default=None)
+    is_as_added = best is not None and held == (best,) and _is_writable_prefix(best)
+    return Application(
+        name=name,
+        prefix=format_key(best.keys.key) if best else "",
+        login=login,
+        permissions=None if is_as_added else held,
+    )
+
+
+def is_application(name: str, state: AuthState) -> bool:
+    """Return whether a user has a role of its own name, whatever that allows by now."""
+    return name != ROOT and name in state.users.get(name, ())
 
 
 def choose_example_key(user: str, state: AuthState) -> str:
@@ -119,8 +162,7 @@ def choose_example_key(user: str, state: AuthState) -> str:
 
 def renewal_warnings(*, has_tls: bool) -> Iterator[Problem]:
     """Yield the warnings about new credentials, before their kind is chosen."""
-    text = say("A new password replaces the present one, which then stops working.")
-    yield warning("application_exists", text)
+    yield warning("application_exists", PASSWORD_REPLACED)
     if has_tls:
         text = say("Earlier certificates stay valid until you revoke them.")
         yield warning("earlier_certificates", text)
@@ -141,7 +183,7 @@ def _prefix_problems(prefix: str) -> Iterator[Problem]:
     elif len(parse_key(prefix)) > MAX_KEY_BYTES:
         text = say("Use at most {most} bytes.", most=MAX_KEY_BYTES)
         yield field_problem("prefix", "too_long", text)
-    elif prefix.endswith("*"):
+    elif "*" in prefix:
         text = say(
             "Leave out the *: a prefix covers all keys that begin with it. If the keys "
             "contain an asterisk, write it as {escape}.",
@@ -155,8 +197,11 @@ def _key_under(prefix: str) -> str:
 
 
 def _is_writable_prefix(permission: Permission) -> bool:
-    is_prefix = permission.keys.scope == Scope.PREFIX and _is_text(permission.keys.key)
-    return is_prefix and permission.access == Access.READWRITE
+    return _is_text_prefix(permission) and permission.access == Access.READWRITE
+
+
+def _is_text_prefix(permission: Permission) -> bool:
+    return permission.keys.scope == Scope.PREFIX and _is_text(permission.keys.key)
 
 
 def _is_text(key: bytes) -> bool:

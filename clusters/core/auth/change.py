@@ -28,7 +28,8 @@ class ChangeKind(StrEnum):
     ADD_ROLE = "add_role"
     CHANGE_ROLE = "change_role"
     REMOVE_ROLE = "remove_role"
-    # A role with the one permission in `grant`, and a user of the same name with it.
+    # A role with the one permission in `grant`, and a user of the same name with it. If
+    # they exist, only new credentials; without `grant`, they must exist.
     ADD_APPLICATION = "add_application"
 
 
@@ -38,6 +39,7 @@ class AuthChange:
 
     `password` is root's when enabling, and None if none was given. `create_users` gives
     the client certificates that would be refused a user with access to all keys.
+    An application that `has_default_prefix` may already exist with any other.
     """
 
     kind: ChangeKind
@@ -49,6 +51,7 @@ class AuthChange:
     grant: tuple[Permission, ...] = ()
     revoke: tuple[Permission, ...] = ()
     create_users: bool = False
+    has_default_prefix: bool = False
     accept: tuple[str, ...] = ()
 
     def as_json(self) -> dict[str, Any]:
@@ -61,6 +64,7 @@ class AuthChange:
             "grant": [permission.as_json() for permission in self.grant],
             "revoke": [permission.as_json() for permission in self.revoke],
             "create_users": self.create_users,
+            "has_default_prefix": self.has_default_prefix,
             "accept": list(self.accept),
         }
 
@@ -75,6 +79,7 @@ class AuthChange:
             grant=tuple(map(Permission.from_json, stored["grant"])),
             revoke=tuple(map(Permission.from_json, stored["revoke"])),
             create_users=stored["create_users"],
+            has_default_prefix=stored.get("has_default_prefix", False),
             accept=tuple(stored["accept"]),
         )
 

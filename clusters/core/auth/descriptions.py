@@ -1,8 +1,12 @@
 """Descriptions of permissions and of the calls that were made, without passwords."""
 
+from collections.abc import Sequence
+
 from clusters.core.auth.calls import AuthCall, Method
-from clusters.core.auth.permissions import KeyRange, Scope, format_key
+from clusters.core.auth.permissions import KeyRange, Permission, Scope, format_key
 from clusters.core.text import Text, say
+
+_MAX_LISTED = 5
 
 
 def describe_keys(keys: KeyRange) -> Text:
@@ -14,6 +18,23 @@ def describe_keys(keys: KeyRange) -> Text:
         Scope.RANGE: say("the range [{key}, {end})", key=key, end=end),
         Scope.ALL: say("all keys"),
     }[keys.scope]
+
+
+def describe_permission(permission: Permission) -> Text:
+    keys = describe_keys(permission.keys)
+    return say("{access} on {keys}", access=permission.access.value, keys=keys)
+
+
+def describe_access(user: str, permissions: Sequence[Permission]) -> Text:
+    """Say what a user may do, with the first few of its permissions."""
+    if not permissions:
+        return say("The etcd user {user} has no permissions.", user=user)
+    first, *rest = map(describe_permission, permissions[:_MAX_LISTED])
+    if more := len(permissions[_MAX_LISTED:]):
+        rest.append(say("{number} more", number=more))
+    for then in rest:
+        first = say("{first}; {then}", first=first, then=then)
+    return say("The etcd user {user} has {permissions}.", user=user, permissions=first)
 
 
 def describe_call(call: AuthCall) -> Text:

@@ -6,7 +6,8 @@ Only missing calls are planned, so repeating an interrupted change completes it.
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from clusters.core.auth.access_warnings import access_warnings
+from clusters.core.auth.access_warnings import access_warnings, prefix_warnings
+from clusters.core.auth.applications import PASSWORD_REPLACED, is_application
 from clusters.core.auth.calls import AuthCall, Method, predict
 from clusters.core.auth.change import AuthChange, ChangeKind
 from clusters.core.auth.clients import (
@@ -19,8 +20,10 @@ from clusters.core.auth.clients import (
     refused_certificates_warning,
     warning,
 )
-from clusters.core.auth.descriptions import describe_keys
+from clusters.core.auth.descriptions import describe_access, describe_keys
 from clusters.core.auth.enforcement import find_sign_of_clients, not_enforced_warning
+from clusters.core.auth.misleading_keys import key_warnings
+from clusters.core.auth.overlaps import overlap_warnings
 from clusters.core.auth.permissions import FULL_ACCESS
 from clusters.core.auth.state import ALL_KEYS_ROLE, ROOT, AuthState
 from clusters.core.errors import (
@@ -32,7 +35,7 @@ from clusters.core.errors import (
 )
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.provisioning.validation import unaccepted_problems
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 from clusters.core.tls.temporary_certificates import LOCAL_NAME
 from clusters.core.tls_state import TlsMode
 
@@ -42,13 +45,15 @@ class PlanningContext:
     """What a change is planned against.
 
     `panel_login` is the user to create for the panel when enabling without TLS.
-    `has_keys` is false only if etcd has just reported that there are none.
+    `has_keys` is false only if etcd has just reported that there are none. `folders`
+    are those of the change's single keys that do not exist, but have keys under them.
     """
 
     state: AuthState
     clients: Clients
     panel_login: EtcdLogin | None = None
     has_keys: bool = True
+    folders: frozenset[bytes] = frozenset()
 
     @property
     def sign_of_clients(self) -> Text | None:
@@ -84,8 +89,7 @@ def _warnings(
     change: AuthChange, now: PlanningContext, after: AuthState
 ) -> Iterator[Problem]:
     before, clients = now.state, now.clients
-    if change.kind == ChangeKind.ADD_APPLICATION:
-        yield from _application_warnings(change, now)
+    yield from _grant_warnings(change, now, after)
     yield from access_warnings(change, clients, after)
     if after.enabled and not before.enabled:
         if change.kind == ChangeKind.ENABLE:  # a first application finds no clients
@@ -99,6 +103,18 @@ def _warnings(
         refused = clients.without_access(after)
         if newly := [name for name in refused if before.has_access(name)]:
             yield refused_certificates_warning(newly)
+
+
+def _grant_warnings(
+    change: AuthChange, now: PlanningContext, after: AuthState
+) -> Iterator[Problem]:
+    if change.kind == ChangeKind.ADD_APPLICATION:
+        yield from _application_warnings(change, now)
+    elif change.kind != ChangeKind.ENABLE:
+        held = {permission.keys for permission in now.state.roles.get(change.name, ())}
+        new = (permission for permission in change.grant if permission.keys not in held)
+        yield from key_warnings(new, now.folders)
+        yield from overlap_warnings(now.state, after)
 
 
 def _enable(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
@@ -119,13 +135,14 @@ def _enable(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
 
 
 def _recreate_user(
-    state: AuthState, user: str, password: str, *, role: str = ROOT
+    state: AuthState, user: str, password: str, roles: Iterable[str] = (ROOT,)
 ) -> Iterator[AuthCall]:
     """Replace the user: one that was added without a password ignores a new one."""
     if user in state.users:
         yield AuthCall(Method.DELETE_USER, user)
     yield AuthCall(Method.ADD_USER, user, password=password)
-    yield AuthCall(Method.GRANT_ROLE, user, role)
+    for role in roles:
+        yield AuthCall(Method.GRANT_ROLE, user, role)
 
 
 def _admit_certificates(now: PlanningContext) -> Iterator[AuthCall]:
@@ -169,13 +186,25 @@ def _change_user(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]
     if change.password:
         if user == now.clients.panel_user:
             raise _panel_user_error(user)
-        yield AuthCall(Method.CHANGE_PASSWORD, user, password=change.password)
+        yield from _set_password(now.state, user, change.password)
     yield from _grant_roles(change, now.state)
     for role in dict.fromkeys(change.revoke_roles):
         if role in granted:
             yield AuthCall(Method.REVOKE_ROLE, user, role)
         elif role not in now.state.roles:
             raise field_error("roles", "no_such_role", _no_such_role(role))
+
+
+def _set_password(state: AuthState, user: str, password: str) -> Iterator[AuthCall]:
+    """Make the password work, or leave it to a login that shows whether it does.
+
+    etcd does not tell that a user was added without a password, and ignores a new one.
+    While authentication is off, no login can be tried, but the user can be replaced.
+    """
+    if state.enabled:
+        yield AuthCall(Method.CHANGE_PASSWORD, user, password=password)
+    else:
+        yield from _recreate_user(state, user, password, state.users[user])
 
 
 def _grant_roles(change: AuthChange, state: AuthState) -> Iterator[AuthCall]:
@@ -236,6 +265,7 @@ def _remove_role(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]
 def _add_application(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     """Complete the role and the user, unless that would give anyone else more.
 
+    An application that exists keeps its roles and their permissions as they are.
     Authentication comes first, right after the keys were counted.
     """
     if not now.state.enabled and now.sign_of_clients is None:
@@ -247,28 +277,45 @@ def _add_application(change: AuthChange, now: PlanningContext) -> Iterator[AuthC
         yield from (enabling := plan_first_enabling(now))
         now = replace(now, state=predict(now.state, *enabling))
     name, state = change.name, now.state
+    if name == now.clients.panel_user:
+        raise _panel_user_error(name)
+    if is_application(name, state):
+        _require_same_prefix(change, now)
+        if change.password:
+            yield from _recreate_user(state, name, change.password, state.users[name])
+        return
     _require_application_name(change, now)
     if name not in state.roles:
         yield AuthCall(Method.ADD_ROLE, role=name)
     if not state.roles.get(name):
         yield AuthCall(Method.GRANT_PERMISSION, role=name, permission=change.grant[0])
-    if not _keeps_user(change, state):
-        yield from _recreate_user(state, name, change.password or "", role=name)
+    # Any other user is replaced: etcd does not tell whether someone has its password.
+    yield from _recreate_user(state, name, change.password or "", (name,))
 
 
-def _keeps_user(change: AuthChange, state: AuthState) -> bool:
-    """Return whether the user already has this access, and needs no new password.
-
-    Any other is replaced, since etcd does not tell whether someone has its password.
-    """
-    return not change.password and state.permissions_of(change.name) == change.grant
+def _require_same_prefix(change: AuthChange, now: PlanningContext) -> None:
+    """Refuse a prefix that an existing application would not get."""
+    name, held = change.name, now.state.permissions_of(change.name)
+    asked = {permission.keys for permission in change.grant}
+    if change.has_default_prefix or asked <= {permission.keys for permission in held}:
+        return
+    advice = say(
+        "For new credentials with that access, leave out the prefix. For other keys, "
+        "change its role ({command}), or choose another name.",
+        command=f"etcdpanel etcd-role grant-permission {now.clients.cluster} {name} "
+        "readwrite PREFIX --prefix",
+    )
+    exists = say("The application {name} already exists.", name=name)
+    text = join_sentences(exists, describe_access(name, held), advice)
+    raise field_error("name", "role_exists", text)
 
 
 def _require_application_name(change: AuthChange, now: PlanningContext) -> None:
     name, state = change.name, now.state
-    if name == now.clients.panel_user:
-        raise _panel_user_error(name)
-    if others := [role for role in state.users.get(name, ()) if role != name]:
+    if not change.grant:
+        text = say("The application {name} no longer exists.", name=name)
+        raise field_error("name", "no_such_application", text)
+    if others := state.users.get(name):
         text = say(
             "The user {name} already exists, with other roles: {roles}. Choose another "
             "name.",
@@ -277,13 +324,13 @@ def _require_application_name(change: AuthChange, now: PlanningContext) -> None:
         )
         raise field_error("name", "user_exists", text)
     held = state.roles.get(name, ())
-    holders = [user for user, roles in state.users.items() if name in roles]
-    if held != change.grant and (held or set(holders) - {name}):
+    has_users = any(name in roles for roles in state.users.values())
+    if held != change.grant and (held or has_users):
         text = say(
             "The role {name} already exists, with other permissions or users. Choose "
-            "another name, or first remove that role ({remove}).",
+            "another name, or add a user with that role as it is ({add}).",
             name=name,
-            remove=f"etcdpanel etcd-role remove {now.clients.cluster} {name}",
+            add=f"etcdpanel etcd-user add {now.clients.cluster} {name} --role {name}",
         )
         raise field_error("name", "role_exists", text)
 
@@ -295,6 +342,8 @@ def _application_warnings(
         yield _application_exists_warning(change, now.state)
     if not now.state.enabled and (sign := now.sign_of_clients):
         yield not_enforced_warning(now.clients.cluster, sign)
+    if not is_application(change.name, now.state):
+        yield from prefix_warnings(change.name, change.grant[0].keys, now.state)
 
 
 def _application_exists_warning(change: AuthChange, state: AuthState) -> Problem:
@@ -303,11 +352,15 @@ def _application_exists_warning(change: AuthChange, state: AuthState) -> Problem
         "its present password can no longer log in.",
         name=change.name,
     )
-    if _keeps_user(change, state):
-        text = say(
-            "The user {name} already exists, with this prefix. Continuing only issues "
-            "another certificate for it.",
-            name=change.name,
+    if is_application(change.name, state):
+        effect = say("Continuing only issues another certificate for it.")
+        if change.password:
+            effect = PASSWORD_REPLACED
+        text = join_sentences(
+            say("The application {name} already exists.", name=change.name),
+            describe_access(change.name, state.permissions_of(change.name)),
+            say("It keeps exactly that access."),
+            effect,
         )
     return warning("application_exists", text)
 

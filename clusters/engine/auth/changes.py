@@ -7,6 +7,7 @@ from django.utils import timezone
 
 from clusters.core.auth.calls import AuthCall, Method, predict
 from clusters.core.auth.change import AuthChange, ChangeKind
+from clusters.core.auth.permissions import Scope
 from clusters.core.auth.planning import PlanningContext, plan_calls
 from clusters.core.auth.state import PANEL_USER, AuthState
 from clusters.core.errors import (
@@ -47,7 +48,9 @@ def answer(request: WorkerRequest) -> AuthState:
     if change.kind == ChangeKind.ADD_APPLICATION and has_tls and not state.enabled:
         # The users were just read through Raft, so this member is up to date.
         has_keys = connection.snapshots(member).keys(0) > 0
-    now = PlanningContext(state, known_clients(cluster), login, has_keys)
+    single = (p.keys.key for p in change.grant if p.keys.scope == Scope.KEY)
+    folders = frozenset(filter(store.is_folder, single))
+    now = PlanningContext(state, known_clients(cluster), login, has_keys, folders)
     calls = plan_calls(change, now)
     is_enabling = any(call.method == Method.ENABLE for call in calls)
     kind = ChangeKind.ENABLE if is_enabling else change.kind

@@ -124,7 +124,7 @@ class Command(PanelCommand):
         try:
             return write_files(folder, client_bundle(name, issued), is_private=True)
         except SpecError, KeyboardInterrupt:
-            revoke_certificate(self.actor, name, issued.serial)
+            revoke_certificate(self.actor, name, issued.serial, is_unused=True)
             self.print_error(
                 _(
                     "The user was added, but its certificate was not saved, and has "
@@ -136,10 +136,7 @@ class Command(PanelCommand):
     def _print_credentials(
         self, added: AddedApplication, view: ApplicationView, paths: list[Path]
     ) -> None:
-        self.print_line(
-            _("The etcd user %(user)s may read and write the keys under %(prefix)s.")
-            % {"user": view.name, "prefix": view.prefix}
-        )
+        self.print_line(view.access)
         if added.enabled_authentication:
             self.print_line(_("Authentication is now on, so it can use no other keys."))
         if view.after_enabling:

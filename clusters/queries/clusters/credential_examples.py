@@ -59,7 +59,8 @@ def certificate_examples(
     """Return the examples, with a key that the user of the certificate's name has."""
     state, _seen_at = last_known_auth(cluster.name) or (AuthState(), None)
     login = Login.PASSWORD if certificate.for_gateway else Login.CERTIFICATE
-    if application := find_application(certificate.name, state, login):
+    application = find_application(certificate.name, state, login)
+    if application and application.permissions is None:
         return application_examples(cluster, application, is_enforced=state.enabled)
     found = connection_examples(
         cluster, key=choose_example_key(certificate.name, state)
@@ -86,5 +87,5 @@ def _within_prefix(
     yield from tab.languages
     namespace = patroni_namespace(application.key_prefix)
     for example in tab.services:
-        if example.key == "patroni" and namespace:
+        if example.key == "patroni" and namespace and application.can_write:
             yield replace(example, text=f"{namespace}\n{example.text}")

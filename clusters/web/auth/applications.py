@@ -21,6 +21,7 @@ from clusters.core.auth.enforcement import NOT_ENFORCED
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.queries.applications import (
     AddedApplication,
+    describe_application,
     describe_enabling,
     existing_application,
     expect_not_enforced,
@@ -62,6 +63,7 @@ def add(request: HttpRequest, name: str) -> HttpResponse:
         prefix=request.POST.get("prefix", "").strip() or None,
         login=request.POST.get("login", ""),
         accept=accepted_codes(request),
+        must_exist="renew" in request.GET,
     )
     try:
         added = add_application(get_actor(request), name, wanted)
@@ -70,6 +72,7 @@ def add(request: HttpRequest, name: str) -> HttpResponse:
     context = _examples_context(name, added.application, is_enforced=added.is_enforced)
     context |= {
         "added": added,
+        "is_renewal": wanted.must_exist,
         "bundle": _bundle(name, added),
         "paste_blocks": paste_blocks(cluster_page(name), added),
     }
@@ -126,6 +129,7 @@ def _examples_context(
     return {
         "name": name,
         "application": application,
+        "access": describe_application(application),
         "is_enforced": is_enforced,
         "after_enabling": "" if is_enforced else describe_enabling(name),
         "examples": application_examples(page, application, is_enforced=is_enforced),

@@ -124,7 +124,7 @@ def test_commands_manage_users_and_roles(cluster, manage, monkeypatch, tmp_path)
     file = f"--password-file={tmp_path / 'password'}"
     shown = run("change_etcd_user", "b", "--grant", "root", file).out
     assert all(part in shown for part in ("app, root", "prefix /app/", "[a, c)"))
-    run("revoke_permission", "app", "/app/", "--prefix")
+    run("revoke_permission", "app", "/app/", "--prefix", "--accept=access_remains")
     (role, _root) = run("show_auth", "--json").json()["roles"]
     assert [p["access"] for p in role["permissions"]] == ["write"]
     assert run("list_etcd_roles", "--json").json()[0] == role

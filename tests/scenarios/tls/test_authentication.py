@@ -234,3 +234,21 @@ def check_permissions(panel, role, run):
     assert is_denied(run("--user=team/app:密码", "put", "/app/a", "2"))
     assert panel.ask("PATCH", role, {"revoke": ranges})[0] == 200
     assert panel.get(role)["permissions"] == []
+
+
+@each_line
+def test_a_later_password_works_and_a_folder_is_told_from_a_key(embedded, name, line):
+    urls, base = create(embedded, name, line, 1, tls=True), f"/clusters/{name}/auth"
+    gateway = issue(embedded, name, "db", for_gateway=True)
+    add_user(embedded, name, "db", prefix="/db/")
+    assert embedded.ask("PATCH", f"{base}/users/db/", {"password": "later"})[0] == 200
+    enable_auth(embedded, name)
+
+    for key in ("/db/folder/a", "/db/key", "/db/key/a"):
+        succeeds(etcdctl(line, urls, gateway, "--user=db:later", "put", key, "1"))
+
+    role = {"name": "reader", "permissions": [{"key": "/db/folder"}]}
+    found = warnings_of(embedded, "POST", f"{base}/roles/", role)
+    assert "the prefix /db/folder/." in found["folder_without_prefix"]
+    role["permissions"] = [{"key": "/db/key"}, {"key": "/db/new"}]
+    assert embedded.ask("POST", f"{base}/roles/", role)[0] == 201
