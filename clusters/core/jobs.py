@@ -68,6 +68,14 @@ _TABLE = (
         hung_after=_MANY_CALLS,
         in_reconcile=SAME,
     ),
+    PeriodicJob(
+        "revocation-restarts",
+        MONITOR,
+        2,
+        "clusters.actions.tls.revocation_restarts:start_revocation_restarts",
+        hung_after=_MANY_CALLS,
+        in_reconcile=SAME,
+    ),
     # It never sleeps: no event tells of a worker's death. Other lost work can wait.
     PeriodicJob(
         "operation-poll",

@@ -95,6 +95,10 @@ class ClientCertificate(models.Model):
     created_at = models.DateTimeField(auto_now_add=True)
     revoked_by = models.CharField(max_length=150, blank=True)
     revoked_at = models.DateTimeField(null=True)
+    # A core.tls.revocation.Connections
+    connections = models.CharField(
+        max_length=10, blank=True, default="", db_default="", db_index=True
+    )
 
     class Meta:
         ordering: ClassVar = ["created_at", "pk"]

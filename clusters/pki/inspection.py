@@ -6,6 +6,7 @@ from datetime import datetime
 from cryptography import x509
 from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import NameOID
 
 from clusters.pki.certificates import to_pem
@@ -85,6 +86,25 @@ def list_revocations(crl: bytes) -> dict[str, str]:
     except ValueError:
         return {}
     return {f"{e.serial_number:x}": e.revocation_date_utc.isoformat() for e in entries}
+
+
+def is_revocation_list(crl: bytes) -> bool:
+    try:
+        x509.load_der_x509_crl(crl)
+    except ValueError:
+        return False
+    return True
+
+
+def has_signed_list(ca: str, crl: bytes) -> bool:
+    """Return whether the first certificate of `ca` signed a DER revocation list."""
+    try:
+        key = x509.load_pem_x509_certificate(ca.encode()).public_key()
+        if not isinstance(key, ec.EllipticCurvePublicKey | rsa.RSAPublicKey):
+            return False
+        return x509.load_der_x509_crl(crl).is_signature_valid(key)
+    except ValueError, UnsupportedAlgorithm:
+        return False
 
 
 def _alternative_names(certificate: x509.Certificate) -> tuple[str, ...]:

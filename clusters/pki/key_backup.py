@@ -16,7 +16,8 @@ from clusters.core.tls_state import TlsMode, TlsState
 
 FORMAT = 1
 _SERIAL = re.compile(r"[0-9a-f]{1,40}")
-_UNKNOWN_NAME = "unknown"
+# Of a certificate of which only the revocation is known
+UNKNOWN_NAME = "unknown"
 _MAX_NAME, _MAX_USER, _MAX_GENERATION = 64, 150, 2**30
 
 
@@ -116,7 +117,7 @@ class KeyBackup:
         known = {r.serial for keys in self.authorities for r in keys.issued}
         unknown = [
             CertificateRecord(
-                name=_UNKNOWN_NAME,
+                name=UNKNOWN_NAME,
                 for_gateway=False,
                 serial=serial,
                 certificate="",

@@ -49,7 +49,8 @@ def test_reconcile_runs_operations_before_checks_and_backups_last(monkeypatch):
     monkeypatch.setattr(reconcile.sweep, "check_hosts", lambda **_: None)
     assert reconcile.run_pass(lambda: False, is_repeated=False) == 0
     assert called == [
-        *("advance_rollouts", "start_due_defragmentation", "run_operations"),
+        *("advance_rollouts", "start_due_defragmentation"),
+        *("start_revocation_restarts", "run_operations"),
         *("run_requests", "check_health", "check_late_writes", "collect_evidence"),
         *("run_analyses", "run_backups"),
     ]

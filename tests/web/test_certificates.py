@@ -72,7 +72,7 @@ def test_revocation_names_its_limit_and_the_members_without_the_list(visitor, cl
     download(visitor)
     path = f"/clusters/a/certificates/{ClientCertificate.objects.get().serial}/revoke/"
     assert path in visitor.get(TAB).html
-    assert "stops new connections only" in visitor.get(path).text
+    assert "Open connections stay open" in visitor.get(path).text
     assert ClientCertificate.objects.get().revoked_at is None
 
     visitor.client.post(path)

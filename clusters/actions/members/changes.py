@@ -29,10 +29,12 @@ from clusters.actions.tls.stages import create_new_authority, require_supplied_c
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.spec import MemberSpec
 from clusters.core.text import join_sentences, say
+from clusters.core.tls.revocation import RESTART_FOR
 from clusters.models import Cluster, Host, Member, Operation
 from clusters.models.event import LogLine
 from clusters.models.guards.external_rules import require_permitted
 from clusters.models.operation import OperationKind
+from clusters.models.tls.revocations import still_connected
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.members.changes import MemberChange, member_change
 from clusters.queries.members.client_notes import build_note_lines
@@ -201,6 +203,8 @@ def _change(
     generation: int | None,
     previewed: str,
 ) -> Operation:
+    if running := _find_same_restart(request["name"], change_request):
+        return running
     refresh_observation(request["name"])
     for _ in range(_MAX_ATTEMPTS):
         cluster = find_cluster(request["name"])
@@ -228,6 +232,21 @@ def _change(
         except IntegrityError:  # a port was taken concurrently
             continue
     raise concurrent_change_error(request["name"])
+
+
+def _find_same_restart(name: str, change_request: ChangeRequest) -> Operation | None:
+    """Return the panel's restart for revoked certificates, if it serves the request.
+
+    A script that revokes a certificate and then restarts the cluster would meet it.
+    """
+    if change_request.kind != OperationKind.RESTART or change_request.member:
+        return None
+    running = get_active_operation(name)
+    if running is None or RESTART_FOR not in running.request:
+        return None
+    rows = still_connected(running.cluster_id)
+    is_behind = rows.exclude(serial__in=running.request[RESTART_FOR]).exists()
+    return None if is_behind else running
 
 
 def start_change(

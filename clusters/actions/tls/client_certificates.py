@@ -15,7 +15,7 @@ from clusters.actions.submission import Actor
 from clusters.actions.tls.delivery import request_delivery
 from clusters.core.auth.state import ROOT, AuthState
 from clusters.core.errors import ConflictError, SpecError, field_error
-from clusters.core.text import say
+from clusters.core.text import NOTHING, say
 from clusters.core.tls.client_certificates import (
     DEFAULT_DAYS,
     MAX_CERTIFICATES,
@@ -23,6 +23,7 @@ from clusters.core.tls.client_certificates import (
     trusted_by_any,
     validate_request,
 )
+from clusters.core.tls.revocation import Connections, stay_open_warning
 from clusters.core.tls.temporary_certificates import LOCAL_NAME
 from clusters.models import CertificateAuthority, ClientCertificate, Cluster
 from clusters.models.certificate import TlsKeysLostError
@@ -38,6 +39,7 @@ from clusters.queries.tls.client_certificates import (
     find_certificate,
     tls_not_enabled_error,
 )
+from clusters.queries.tls.revocation import explain_no_restart
 
 if TYPE_CHECKING:
     from clusters.pki.certificates import KeyPair
@@ -125,18 +127,39 @@ def sign_certificate(
     cluster="cluster_name",
     target="serial",
 )
-def revoke_certificate(actor: Actor, cluster_name: str, serial: str) -> None:
-    """Add a certificate to the members' revocation list, unless it is on it."""
+def revoke_certificate(
+    actor: Actor,
+    cluster_name: str,
+    serial: str,
+    *,
+    no_restart: bool = False,
+    is_unused: bool = False,
+) -> None:
+    """Add a certificate to the members' revocation list, unless it is on it.
+
+    A rolling restart then ends its open connections, or an advisory warning says why
+    not: a revocation never waits, not even for an acceptance. The key of one that
+    `is_unused` has reached no client.
+    """
+    cluster = find_cluster(cluster_name)
+    row = find_certificate(cluster, serial)
+    connections, reason = Connections.OPEN, NOTHING
+    if is_unused or cluster.to_spec().is_stopped:
+        connections = Connections.CLOSED
+    elif not no_restart and not (reason := explain_no_restart(cluster_name, serial)):
+        connections = Connections.CLOSING
     with transaction.atomic():
-        cluster = find_cluster(cluster_name)
-        row = find_certificate(cluster, serial)
-        unrevoked = ClientCertificate.objects.filter(pk=row.pk, revoked_at=None)
-        if unrevoked.update(revoked_at=timezone.now(), revoked_by=actor.name):
+        rows = ClientCertificate.objects.filter(pk=row.pk)
+        if rows.filter(revoked_at=None).update(
+            revoked_at=timezone.now(), revoked_by=actor.name, connections=connections
+        ):
             request_delivery(cluster)
             new = {"serial": row.serial}
             record(actor, target=row.name, cluster=cluster, new=new)
+    if rows.filter(connections__in=(Connections.OPEN, Connections.UNKNOWN)).exists():
+        report_advisory([stay_open_warning(cluster_name, reason)])
     if warning := find_revocation_warning(cluster_name):
-        report_advisory([warning])  # a revocation never waits for an acceptance
+        report_advisory([warning])
 
 
 def require_issuer(cluster: Cluster) -> tuple[CertificateAuthority, KeyPair]:

@@ -24,6 +24,12 @@ class CertificateBody(StrictSerializer):
     )
 
 
+class RevokeBody(StrictSerializer):
+    """How to revoke a certificate."""
+
+    no_restart = optional_flag("Restart no member, so that open connections stay open.")
+
+
 class CertificateListQuery(PageQuery):
     """One page of client certificates."""
 

@@ -17,6 +17,10 @@ class CertificateAnswer(Answer):
         "`valid`, `expired`, `revoked`, or `untrusted` after a CA rotation."
     )
     generation = described("Number of the CA that signed it.")
+    connections = described(
+        "Of a revoked one: `closing` until the panel has restarted the members, `open` "
+        "until you do, and then `closed`. Empty if it is not revoked, or not known."
+    )
 
 
 class CaAnswer(Answer):

@@ -13,7 +13,11 @@ from clusters.actions.tls.client_certificates import (
 from clusters.api.base import page_response, parse_query
 from clusters.api.errors import CONTENT_TYPE
 from clusters.api.requests.base import NoQuery
-from clusters.api.requests.certificates import CertificateBody, CertificateListQuery
+from clusters.api.requests.certificates import (
+    CertificateBody,
+    CertificateListQuery,
+    RevokeBody,
+)
 from clusters.api.responses.base import ProblemAnswer, serialize, serialize_many
 from clusters.api.responses.certificates import (
     CaAnswer,
@@ -93,13 +97,17 @@ class Revoke(ClusterApiView):
         operation_id="revoke_certificate",
         summary="Revoke a client certificate",
         description="Members refuse new connections with it once they have the "
-        "revocation list. Open connections stay open until a member restarts.",
-        request=None,
+        "revocation list. A rolling restart then ends its open connections, if the "
+        "quorum survives that and its name has no newer certificate. Otherwise the "
+        "answer has the warning `connections_stay_open`.",
+        request=RevokeBody,
         responses=CertificateAnswer,
     )
     def post(self, request: Request, name: str, serial: str) -> Response:
         parse_query(request, NoQuery)
-        revoke_certificate(self.get_actor(), name, serial)
+        body = RevokeBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        revoke_certificate(self.get_actor(), name, serial, **body.validated_data)
         return Response(serialize(CertificateAnswer, certificate_row(name, serial)))
 
 

@@ -243,6 +243,7 @@ _READ_PUBLIC_FILE = Script(
     + f"""
 public=$folder/{FILES_FOLDER}/$file_name
 [ -f "$public" ] || exit 0
+cat "$public" >/dev/null  # the pipe would report an unreadable file as empty
 base64 "$public" | report_lines content
 """,
 )

@@ -95,6 +95,7 @@ from clusters.engine.steps.lost_hosts import (
 from clusters.models import Cluster, Operation, StepRecord, TlsDelivery
 from clusters.models.operation import OperationKind, OperationState
 from clusters.models.step import StepState, get_rolling_progress, is_applied, reset_turn
+from clusters.models.tls.revocations import settle_connections
 
 ROLLBACK_DEADLINE = timedelta(minutes=15)
 # The pause actor when a member fails to come back during an operation.
@@ -322,6 +323,7 @@ def _build_end_entry(
         if problem is None or problem.code not in epochs.CODES:
             discard_unused_authorities(row)  # another panel may have put them to use
         release_unused_ports(row)
+        settle_connections(row, has_succeeded=state == OperationState.SUCCEEDED)
         # The delivery job follows the definition again, which may have changed.
         deliveries = TlsDelivery.objects.filter(member__cluster__operations=row)
         deliveries.update(due_at=Now(), version=F("version") + 1)

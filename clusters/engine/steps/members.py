@@ -28,6 +28,7 @@ from clusters.engine.steps.base import (
 )
 from clusters.engine.steps.lost_hosts import is_known_unusable, member_has_left
 from clusters.engine.tls.files import write_member_files
+from clusters.engine.tls.revocation_lists import merge_before_removal
 
 # After this time the other members start, even if the first one does not answer yet.
 HEAD_START_SECONDS = 1.5
@@ -89,7 +90,13 @@ class StartMember(MemberHandler):
         if observed is not None and job.owns(observed):
             if store_files := job.backends.discovery_context.access.files:
                 job.driver.put_files(observed.id, store_files)
-            write_member_files(job.spec, job.member, job.driver, observed.id)
+            write_member_files(
+                job.spec,
+                job.member,
+                job.driver,
+                observed.id,
+                is_new_cluster=job.is_creating_cluster,
+            )
             job.driver.start_instance(observed.id)
             _await_first_member(job)
 
@@ -161,6 +168,7 @@ class RemoveMember(MemberHandler):
 
     def apply(self, job: Job, observed: ObservedInstance | None) -> None:
         if observed is not None and job.owns(observed):
+            merge_before_removal(job.spec.name, job.driver, observed.id)
             keep_log(job, observed.id)
             job.guard()  # reading the log may have taken seconds
             job.driver.remove_instance(observed.id)

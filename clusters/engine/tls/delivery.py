@@ -25,7 +25,7 @@ from clusters.core.members import outdated
 from clusters.core.observed import ObservedInstance, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
-from clusters.core.tls.files import CLIENT_CA_FILE, PEER_CA_FILE, SERVER_FILE
+from clusters.core.tls.files import CLIENT_CA_FILE, CRL_FILE, PEER_CA_FILE, SERVER_FILE
 from clusters.core.tls_state import TlsState
 from clusters.engine import epochs, routing, wiring
 from clusters.engine.cluster_network import ClusterNetwork
@@ -36,6 +36,7 @@ from clusters.engine.hosts.inventory import Inventory
 from clusters.engine.hosts.takeover_records import note_takeover
 from clusters.engine.periodic import repeat_in_background
 from clusters.engine.tls.files import CHECK_INTERVAL, record_write
+from clusters.engine.tls.revocation_lists import merge_before_write
 from clusters.models import Observation, Operation, TlsDelivery
 from clusters.models.db.lease import new_owner
 from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS
@@ -63,6 +64,10 @@ class _Target:
     @property
     def state(self) -> TlsState:
         return self.spec.tls_of(self.member)
+
+    def build_files(self) -> dict[str, str | bytes]:
+        is_changing = self.operation is not None
+        return member_files(self.spec, self.member, keep_names=is_changing)
 
 
 def due_deliveries(overdue_by: timedelta = timedelta()) -> QuerySet[TlsDelivery]:
@@ -175,8 +180,7 @@ def _update(row: TlsDelivery) -> bool:
     # The CAs may be outdated as well.
     if Observation.outdated(row.member.cluster) or (split and split.definition):
         raise BackendError(outdated.CAUSE, code=outdated.CODE, advice=outdated.ADVICE)
-    is_changing = target.operation is not None
-    files = member_files(target.spec, target.member, keep_names=is_changing)
+    files = target.build_files()
     serial = describe(str(files[SERVER_FILE])).serial
     if serial != row.serial or target.state.as_json() != row.state:
         _mark_pending(row)
@@ -194,12 +198,25 @@ def _update_instance(
         row.failure = {}
         return True
     is_running = instance.state == RunState.RUNNING
+    if _merge_revocations(row, target, instance):
+        _mark_pending(row)
+        files = target.build_files()
     if row.pending_since is not None:
         _require_known_issuer(row, target, instance)
         if not _write(row, target, instance, files):
             return False
     _check_trusted_cas(row, instance)
     return not is_running or _confirm(row, target, serial)
+
+
+def _merge_revocations(
+    row: TlsDelivery, target: _Target, instance: ObservedInstance
+) -> bool:
+    """Return whether the member's list had revocations that the database lacked."""
+    driver = wiring.driver_for(row.member.host)
+    with network_call():
+        own = driver.read_public_file(instance.id, CRL_FILE)
+    return merge_before_write(row.member.cluster, target.spec, row.member.name, own)
 
 
 def _check_trusted_cas(row: TlsDelivery, instance: ObservedInstance) -> None:

@@ -91,7 +91,7 @@ class Command(PanelCommand):
             return issued, write_files(folder, files, is_private=True)
         except SpecError, KeyboardInterrupt:
             if self.terminal.has_token:
-                revoke_certificate(self.actor, args.name, issued.serial)
+                revoke_certificate(self.actor, args.name, issued.serial, is_unused=True)
             raise
 
 

@@ -11,7 +11,9 @@ from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.certificates import certificate_table, pending_lines
+from clusters.queries.texts import translate
 from clusters.queries.tls.client_certificates import certificate_list
+from clusters.queries.tls.revocation import describe_connections
 
 
 class Command(PanelCommand):
@@ -34,6 +36,7 @@ class Command(PanelCommand):
         lines = certificate_table(rows) if rows else [_("No client certificates.")]
         if any(row.revoked_at for row in rows):
             lines += pending_lines(args.name)
+            lines += map(translate, describe_connections(args.name, rows))
         for line in lines:  # never shortened: serial numbers are copied from here
             self.print_line(line)
         return ExitCode.DONE

@@ -10,6 +10,7 @@ from django.utils import timezone
 from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import normalize_serial, trusted_by_any
+from clusters.core.tls.revocation import Connections
 from clusters.models import CertificateAuthority, ClientCertificate, Cluster
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.codes import format_actor
@@ -39,6 +40,7 @@ class CertificateRow:
     created_by: str
     revoked_at: datetime | None
     revoked_by: str
+    connections: Connections
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -55,7 +57,9 @@ def certificate_list(name: str) -> tuple[CertificateRow, ...]:
     cluster = find_cluster(name)
     trusted = trusted_generations(cluster)
     rows = _certificates(cluster).order_by("-pk")
-    return tuple(build_row(row, trusted) for row in rows)
+    # One of which only the revocation is known has a row for each CA.
+    by_serial = {row.serial: row for row in rows}
+    return tuple(build_row(row, trusted) for row in by_serial.values())
 
 
 def certificate_row(name: str, serial: str) -> CertificateRow:
@@ -121,6 +125,7 @@ def build_row(row: ClientCertificate, trusted: frozenset[int]) -> CertificateRow
         created_by=format_actor(row.created_by),
         revoked_at=row.revoked_at,
         revoked_by=format_actor(row.revoked_by),
+        connections=Connections(row.connections),
     )
 
 

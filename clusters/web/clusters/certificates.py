@@ -20,8 +20,10 @@ from clusters.actions.tls.client_certificates import (
 )
 from clusters.core.errors import SpecError
 from clusters.core.quantities import DAY, parse_duration
+from clusters.core.text import join_sentences
 from clusters.core.tls.client_certificates import DEFAULT_DAYS, MAX_DAYS
 from clusters.core.tls.client_files import CA_FILE
+from clusters.queries.advisory import collect_advisory
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_bundle import client_bundle
 from clusters.queries.clusters.credential_examples import certificate_examples
@@ -39,8 +41,9 @@ from clusters.queries.tls.client_certificates import (
     require_tls,
 )
 from clusters.queries.tls.delivery import pending_members
+from clusters.queries.tls.revocation import describe_connections, explain_no_restart
 from clusters.web.managed_only import managed_only
-from clusters.web.refusals import refusal_context, warnings_context
+from clusters.web.refusals import flash_advisory, refusal_context, warnings_context
 from clusters.web.responses import (
     error_status,
     get_actor,
@@ -68,6 +71,7 @@ def card_context(name: str) -> dict[str, Any]:
             "rows": valid + invalid[:_MAX_INVALID_ROWS],
             "omitted": len(invalid[_MAX_INVALID_ROWS:]),
             "pending": pending_members(cluster) if has_revoked else (),
+            "connections": translate(join_sentences(*describe_connections(name, rows))),
             "newest_generation": max(cluster.tls.get("trusted", ()), default=0),
             **_LIFETIMES,
         }
@@ -110,15 +114,19 @@ def revoke(request: HttpRequest, name: str, serial: str) -> HttpResponse:
     certificate = certificate_row(name, serial)
     if request.method != "POST":
         warning = find_revocation_warning(name)
+        reason = explain_no_restart(name, serial)
         context = {
             "name": name,
             "certificate": certificate,
+            "no_restart_reason": translate(reason),
             "old_members": translate(warning.text) if warning else "",
         }
         return render(request, "clusters/security/revoke.html", context)
-    revoke_certificate(get_actor(request), name, serial)
-    message = _("Revoked the certificate %s. Open connections stay open.")
-    messages.success(request, message % certificate.name)
+    no_restart = "no_restart" in request.POST
+    with collect_advisory() as reported:
+        revoke_certificate(get_actor(request), name, serial, no_restart=no_restart)
+    messages.success(request, _("Revoked the certificate %s.") % certificate.name)
+    flash_advisory(request, reported)
     return redirect("cluster_security", name=name)
 
 

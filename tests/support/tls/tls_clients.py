@@ -67,10 +67,13 @@ def issue(
     return files
 
 
-def revoke(panel_client: Any, cluster: str, files: ClientFiles) -> None:
+def revoke(
+    panel_client: Any, cluster: str, files: ClientFiles, *, restart: bool = False
+) -> None:
     """Revoke a certificate. The members get the list a moment later."""
     path = f"/clusters/{cluster}/certificates/{files.serial}/revoke/"
-    status, answer = panel_client.ask("POST", path)
+    body = None if restart else {"no_restart": True}
+    status, answer = panel_client.ask("POST", path, body)
     assert status == 200, answer
 
 
