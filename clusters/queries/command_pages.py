@@ -47,7 +47,7 @@ _BY_COMMAND = {
     "cluster take-over": CommandPage("take_over_cluster", say("Take over…")),
     "cluster unprotect": CommandPage("cluster_settings", say("Open the Settings tab")),
     "destination approve": _DESTINATIONS,
-    "etcd-role remove": CommandPage("cluster_auth", say("Users and roles")),
+    "etcd-role grant-permission": CommandPage("cluster_auth", say("Users and roles")),
     "etcd-user add": CommandPage("add_etcd_user", say("Add an etcd user")),
     "etcd-user grant-role": _SECURITY,
     "host set": CommandPage("host", say("Open the host")),
