@@ -1,5 +1,7 @@
 """Register the app with Django."""
 
+from importlib import import_module
+
 from django.apps import AppConfig
 from django.utils.translation import gettext_lazy as _
 
@@ -9,3 +11,7 @@ class ClustersConfig(AppConfig):
 
     name = "clusters"
     verbose_name = _("Clusters")
+
+    def ready(self) -> None:
+        """Connect the receivers that end a disabled or deleted user's access."""
+        import_module("clusters.models.accounts.withdrawal")

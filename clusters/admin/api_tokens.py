@@ -1,5 +1,6 @@
 """API token admin: create a token, show it once, and revoke it."""
 
+from collections.abc import Iterable
 from datetime import timedelta
 from typing import Any, ClassVar, cast
 
@@ -10,14 +11,17 @@ from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse
 from django.template.response import TemplateResponse
 from django.utils.text import capfirst
+from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
+from clusters.actions.accounts.api_tokens import apply_revocation
 from clusters.admin.action_helpers import ActionRequest, get_actor
 from clusters.admin.audit import AuditedDeletionAdmin
 from clusters.core.quantities import DAY
 from clusters.forms import DurationField
 from clusters.models import ApiToken
+from clusters.queries.revocations import find_revocation
 
 _MAX_LIFETIME = timedelta(days=365)
 _PREFIX_LENGTH = 10
@@ -47,7 +51,7 @@ class ApiTokenAdmin(AuditedDeletionAdmin):
     """Admin for API tokens. They cannot be edited, only deleted and recreated."""
 
     form = TokenForm
-    list_display = ("name", "user", "begins", "created", "expiry", "last_used")
+    list_display = ("name", "user", "begins", "created", "expiry", "last_used", "state")
     list_display_links = None
     list_filter = ("user", "created", "expiry")
     search_fields = ("name", "user__username", "token_key")
@@ -101,6 +105,36 @@ class ApiTokenAdmin(AuditedDeletionAdmin):
             "name": obj.name,
         }
         return TemplateResponse(request, "admin/clusters/apitoken/made.html", context)
+
+    def get_deleted_objects(
+        self, objs: Iterable[Any], request: HttpRequest
+    ) -> tuple[Any, Any, Any, list[str]]:
+        """Also list what was made with the tokens."""
+        tokens = list(objs)
+        found = super().get_deleted_objects(tokens, request)
+        deleted, counts, perms_needed, protected = found
+        chosen, also = {token.token_key for token in tokens}, {}
+        for revocation in filter(None, map(find_revocation, chosen)):
+            for other in revocation.descendants:
+                line = gettext("the token %(name)s of %(owner)s")
+                also[other.key] = line % {"name": other.name, "owner": other.user}
+            for name in revocation.password_links:
+                line = gettext("the password link of %(name)s")
+                also[f"/{name}"] = line % {"name": name}
+        if lines := sorted(line for key, line in also.items() if key not in chosen):
+            deleted += [gettext("These were made with it, and end too:"), lines]
+        return deleted, counts, perms_needed, protected
+
+    def delete_model(self, request: HttpRequest, obj: ApiToken) -> None:
+        # It may have ended with another of the selected tokens.
+        if revocation := find_revocation(obj.token_key):
+            apply_revocation(get_actor(request), revocation)
+
+    @admin.display(description=_("state"))
+    def state(self, token: ApiToken) -> str:
+        if token.is_suspended:
+            return gettext("suspended by a restore")
+        return gettext("paused until its user logs in") if token.is_paused else "-"
 
     @admin.display(description=_("starts with"))
     def begins(self, token: ApiToken) -> str:

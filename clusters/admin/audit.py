@@ -1,4 +1,4 @@
-"""Record the changes that Django's own admin pages make to users, groups and tokens."""
+"""Record the changes that Django's own admin pages make to users and groups."""
 
 from typing import Any
 
@@ -12,7 +12,6 @@ from clusters.actions.audit import record, record_addition, record_change
 from clusters.actions.audit.decorators import Subject
 from clusters.actions.audit.subjects import describe_user
 from clusters.admin.action_helpers import get_actor
-from clusters.models import ApiToken
 
 _BEFORE = "audit_subject"
 
@@ -21,8 +20,7 @@ class AuditedDeletionAdmin(admin.ModelAdmin):
     """Records each row that it deletes."""
 
     def delete_model(self, request: HttpRequest, obj: Any) -> None:
-        is_token, before = isinstance(obj, ApiToken), _describe(obj)
-        action = "api_token.revoke" if is_token else f"{self.opts.model_name}.delete"
+        action, before = f"{self.opts.model_name}.delete", _describe(obj)
         record(get_actor(request), action, target=before.target, old=before.settings)
         super().delete_model(request, obj)
 
@@ -52,9 +50,7 @@ class AuditedAdmin(AuditedDeletionAdmin):
         return super().log_change(request, obj, message)
 
 
-def _describe(row: User | Group | ApiToken) -> Subject:
-    if isinstance(row, ApiToken):
-        return Subject(target=row.name, settings={"user": row.user.get_username()})
+def _describe(row: User | Group) -> Subject:
     if isinstance(row, Group):
         settings = {"name": row.name, "permissions": _list_codenames(row.permissions)}
         return Subject(target=row.name, settings=settings)

@@ -12,7 +12,6 @@ from django.contrib.auth import (
 from django.contrib.auth.models import AbstractBaseUser
 from django.contrib.sessions.backends.db import SessionStore
 from django.db import OperationalError
-from django.db.models import Q
 from django.utils import timezone
 from django.utils.crypto import constant_time_compare
 from django.utils.translation import gettext_lazy as _
@@ -20,7 +19,11 @@ from knox.auth import TokenAuthentication
 from rest_framework import exceptions
 from rest_framework.request import Request
 
+from clusters.api.errors import TokenRefusedError
+from clusters.core.errors import PanelError
+from clusters.core.text import say
 from clusters.models import ApiToken
+from clusters.models.api_token import PAUSE_AFTER
 from clusters.models.backups.clock_guard import may_delete_by_age
 from clusters.models.roles import has_viewer_rights
 
@@ -36,6 +39,7 @@ class BearerAuthentication(TokenAuthentication):  # type: ignore[misc]  # untype
         if not _TOKEN.fullmatch(token):  # reject without a query
             raise exceptions.AuthenticationFailed(_("Invalid token."))
         user, found = super().authenticate_credentials(token)
+        _require_in_force(found)
         try:
             found.note_use()
         except OperationalError as error:  # must not block a valid token
@@ -55,6 +59,29 @@ class BearerAuthentication(TokenAuthentication):  # type: ignore[misc]  # untype
         return bool(super()._cleanup_token(auth_token))
 
 
+def _require_in_force(token: ApiToken) -> None:
+    """Refuse a token that can work again, and say how."""
+    if token.is_suspended:
+        text = say(
+            "This API token is suspended, because the panel was restored from a backup."
+        )
+        advice = say(
+            "If it was not revoked since, run on the panel's machine: etcdpanel token "
+            "confirm {key}",
+            key=token.token_key,
+        )
+        raise TokenRefusedError(PanelError(text, code="token_suspended", advice=advice))
+    if token.is_paused:
+        text = say(
+            "This API token is paused, because {name} has not logged in with OpenID "
+            "Connect for {days} days.",
+            name=token.user.get_username(),
+            days=PAUSE_AFTER.days,
+        )
+        advice = say("Log in to resume it. For automation, use a local account.")
+        raise TokenRefusedError(PanelError(text, code="token_paused", advice=advice))
+
+
 class StreamAccess:
     """The token or session of a request, kept so that it can be rechecked later."""
 
@@ -70,9 +97,7 @@ class StreamAccess:
         if as_operator and not self._is_operator():
             return False
         if self._token is not None:
-            unexpired = Q(expiry=None) | Q(expiry__gt=timezone.now())
-            rows = ApiToken.objects.filter(unexpired, pk=self._token.pk)
-            return bool(rows.filter(user__is_active=True).exists())
+            return ApiToken.find_valid(self._token.pk) is not None
         return self._session_is_valid()
 
     def _is_operator(self) -> bool:

@@ -79,6 +79,14 @@ class ProblemDetails:
         }
 
 
+class TokenRefusedError(exceptions.AuthenticationFailed):
+    """A 401 with the code and the advice of its reason."""
+
+    def __init__(self, reason: PanelError) -> None:
+        super().__init__(translate(reason.text), reason.code)
+        self.advice = translate(reason.advice)
+
+
 def handle(error: Exception, context: dict[str, Any]) -> Response:
     """Return the problem response. Only internal errors log a traceback."""
     request_id = getattr(context.get("view"), "request_id", "")
@@ -213,6 +221,7 @@ def _api_exception(error: exceptions.APIException) -> ProblemDetails:
         status=error.status_code,
         code=str(error.get_codes()),
         detail=str(error.detail),
+        advice=error.advice if isinstance(error, TokenRefusedError) else "",
         headers=headers,
     )
 

@@ -1,6 +1,6 @@
 """Arguments and tables of the commands for users and API tokens."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from datetime import datetime
 
 from django.core.management.base import CommandParser
@@ -32,18 +32,22 @@ def user_table(users: Iterable[UserDetails]) -> list[str]:
 def token_table(tokens: Iterable[TokenDetails]) -> list[str]:
     headings = (
         *(_("ID"), _("USER"), _("NAME")),
-        *(_("EXPIRES (UTC)"), _("LAST USED (UTC)"), _("LIMITS")),
+        *(_("EXPIRES (UTC)"), _("LAST USED (UTC)"), _("LIMITS"), _("NOTES")),
     )
-    return format_table([headings, *map(_token_row, tokens)])
+    rows = list(map(_token_row, tokens))
+    columns = None if any(row[-1] for row in rows) else -1
+    return format_table([row[:columns] for row in (headings, *rows)])
 
 
 def _user_row(user: UserDetails) -> tuple[str, ...]:
     can_log_in = user.has_password or user.uses_oidc
     state = _("active") if can_log_in else _("active, no password")
+    if not user.is_active:
+        state = _("suspended: no group") if user.is_suspended else _("disabled")
     return (
         user.name,
         user.role,
-        state if user.is_active else _("disabled"),
+        state,
         _describe_login(user),
         _format_time(user.last_login),
         str(user.token_count),
@@ -69,7 +73,17 @@ def _token_row(token: TokenDetails) -> tuple[str, ...]:
         _("expired") if token.is_expired else _format_time(token.expires_at),
         _format_time(token.last_used),
         "; ".join(limits) or "-",
+        "; ".join(_list_notes(token)),
     )
+
+
+def _list_notes(token: TokenDetails) -> Iterator[str]:
+    if token.is_suspended:
+        yield _("suspended by a restore")
+    if token.is_paused:
+        yield _("paused until its user logs in")
+    if token.made_with:
+        yield _("made with %(key)s") % {"key": token.made_with}
 
 
 def _format_time(time: datetime | None) -> str:

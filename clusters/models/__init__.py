@@ -7,7 +7,7 @@ Each module here defines models. The packages hold code that uses them, by subje
 
 from clusters.models.alert import Alert, AlertEvaluation, AlertRuleOverride, Silence
 from clusters.models.analysis import Analysis
-from clusters.models.api_token import ApiToken
+from clusters.models.api_token import ApiToken, TokenOrigin
 from clusters.models.audit import AuditEntry
 from clusters.models.auth import AuthEvent, AuthObservation
 from clusters.models.certificate import (
@@ -39,6 +39,7 @@ from clusters.models.notification import Channel, ChannelAlert, Delivery, Heartb
 from clusters.models.observation import Observation
 from clusters.models.operation import Operation
 from clusters.models.outage import Outage
+from clusters.models.password_link import PasswordLink
 from clusters.models.revision_time import RevisionTime
 from clusters.models.roles import Restriction
 from clusters.models.rollout import Rollout, RolloutTurn
@@ -98,6 +99,7 @@ __all__ = [
     "Observation",
     "Operation",
     "Outage",
+    "PasswordLink",
     "Place",
     "PlaceCopy",
     "PortLease",
@@ -116,5 +118,6 @@ __all__ = [
     "Store",
     "SupersededMember",
     "TlsDelivery",
+    "TokenOrigin",
     "WorkerRequest",
 ]

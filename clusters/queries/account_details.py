@@ -1,13 +1,13 @@
-"""Users and API tokens as the REST API and the commands show them."""
+"""Users and API tokens as the interfaces show them."""
 
 from dataclasses import dataclass
 from datetime import datetime
 
 from django.db.models import QuerySet
-from django.utils import timezone
 
 from clusters.core.old_names import OLD_ROLES
-from clusters.models import ApiToken, Cluster
+from clusters.models import ApiToken, Cluster, TokenOrigin
+from clusters.models.accounts.lineage import ReplacedToken, find_replaced_tokens
 from clusters.queries.accounts import UserRow
 from clusters.queries.login_methods import has_second_factor, is_oidc_user
 
@@ -19,6 +19,7 @@ class UserDetails:
     name: str
     role: str
     is_active: bool
+    is_suspended: bool
     has_password: bool
     has_second_factor: bool
     uses_oidc: bool
@@ -43,6 +44,10 @@ class TokenDetails:
     expires_at: datetime | None
     last_used: datetime | None
     is_expired: bool
+    is_suspended: bool
+    is_paused: bool
+    pauses_at: datetime | None
+    made_with: str | None
 
 
 def user_details(row: UserRow) -> UserDetails:
@@ -50,6 +55,7 @@ def user_details(row: UserRow) -> UserDetails:
         name=row.name,
         role=OLD_ROLES[row.role],
         is_active=row.is_active,
+        is_suspended=row.is_suspended,
         has_password=row.has_password,
         has_second_factor=has_second_factor(row.id),
         uses_oidc=is_oidc_user(row.id),
@@ -59,11 +65,21 @@ def user_details(row: UserRow) -> UserDetails:
     )
 
 
+def api_tokens(user_id: int | None) -> tuple[TokenDetails | ReplacedToken, ...]:
+    """Return a user's tokens, newest first, and then those that were replaced."""
+    tokens = token_details(ApiToken.objects.filter(user_id=user_id))
+    return (
+        *sorted(tokens, key=lambda token: token.created_at, reverse=True),
+        *(token for token in find_replaced_tokens() if token.user_id == user_id),
+    )
+
+
 def token_details(rows: QuerySet[ApiToken]) -> tuple[TokenDetails, ...]:
     """Describe the tokens, in the order of their keys."""
     clusters = Cluster.objects.order_by("name").values_list("pk", "name")
     names = {str(pk): name for pk, name in clusters}
-    now = timezone.now()
+    origins = TokenOrigin.objects.filter(key__in=rows.values("token_key"))
+    makers = dict(origins.values_list("key", "made_with"))
     return tuple(
         TokenDetails(
             key=token.token_key,
@@ -76,7 +92,11 @@ def token_details(rows: QuerySet[ApiToken]) -> tuple[TokenDetails, ...]:
             created_at=token.created,
             expires_at=token.expiry,
             last_used=token.last_used,
-            is_expired=token.expiry is not None and token.expiry < now,
+            is_expired=token.is_expired,
+            is_suspended=token.is_suspended,
+            is_paused=token.is_paused,
+            pauses_at=token.pauses_at,
+            made_with=makers.get(token.token_key),
         )
         for token in rows.select_related("user").order_by("token_key")
     )

@@ -1,18 +1,18 @@
-"""Users, their roles and their API tokens."""
+"""Users and their roles."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 
+from allauth.socialaccount.models import SocialAccount
 from django.contrib.auth.models import User
-from django.db.models import Count, QuerySet
-from django.utils import timezone
+from django.db.models import Count, Exists, OuterRef, QuerySet
 from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
-from clusters.models import ApiToken, Cluster
+from clusters.models import Cluster
 from clusters.models.cluster import NOT_A_STORE
 from clusters.models.roles import UserRole, role_of
 
@@ -36,76 +36,31 @@ ROLES: Mapping[str, tuple[Promise, Promise]] = {
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class ApiTokenRow:
-    """One API token. `key` is its prefix; the rest is not stored.
-
-    `clusters` names those of its clusters that still exist; None means all clusters.
-    """
-
-    key: str
-    name: str
-    created_at: datetime
-    expires_at: datetime | None
-    last_used: datetime | None
-    is_over: bool
-    read_only: bool = False
-    clusters: tuple[str, ...] | None = None
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
 class UserRow:
-    """One user. `role` is look, change or superuser."""
+    """One user. `role` is look, change or superuser.
+
+    A suspended user is inactive only for lack of a group at the identity provider.
+    """
 
     id: int
     name: str
     role: str
     is_active: bool
+    is_suspended: bool
     has_password: bool
     last_login: datetime | None
     created_at: datetime
     token_count: int
 
-
-def api_tokens(user_id: int | None) -> tuple[ApiTokenRow, ...]:
-    """Return a user's tokens, newest first."""
-    rows: QuerySet[ApiToken] = ApiToken.objects.filter(user_id=user_id)
-    return tuple(map(_token, rows.order_by("-created")))
-
-
-def api_token(user: User | None, key: str) -> ApiTokenRow:
-    """Return one of the user's own tokens, or any token for a superuser."""
-    rows: QuerySet[ApiToken] = ApiToken.objects.filter(token_key=key)
-    if user is not None and not user.is_superuser:
-        rows = rows.filter(user=user)
-    token = rows.first()
-    if token is None:
-        raise NotFoundError(say("There is no such token."), code="no_such_token")
-    return _token(token)
+    @property
+    def is_enabled(self) -> bool:
+        """Return whether no admin has disabled the user."""
+        return self.is_active or self.is_suspended
 
 
 def token_cluster_choices() -> list[str]:
     """Return the names of the clusters to which a token can be limited."""
     return list(Cluster.objects.filter(NOT_A_STORE).values_list("name", flat=True))
-
-
-def _token(token: ApiToken) -> ApiTokenRow:
-    return ApiTokenRow(
-        key=token.token_key,
-        name=token.name,
-        created_at=token.created,
-        expires_at=token.expiry,
-        last_used=token.last_used,
-        is_over=token.expiry is not None and token.expiry < timezone.now(),
-        read_only=token.read_only,
-        clusters=_cluster_names(token),
-    )
-
-
-def _cluster_names(token: ApiToken) -> tuple[str, ...] | None:
-    if token.cluster_uuids is None:
-        return None
-    rows = Cluster.objects.filter(pk__in=token.cluster_uuids)
-    return tuple(rows.values_list("name", flat=True))
 
 
 def user_list() -> tuple[UserRow, ...]:
@@ -130,7 +85,12 @@ def user_named(name: str) -> UserRow:
 
 def _rows() -> QuerySet[User]:
     rows = User.objects.select_related("restriction")
-    return rows.annotate(token_count=Count("auth_token_set"))
+    suspended = SocialAccount.objects.filter(
+        user=OuterRef("pk"), extra_data__suspended=True
+    )
+    return rows.annotate(
+        token_count=Count("auth_token_set"), is_suspended=Exists(suspended)
+    )
 
 
 def _row(user: User) -> UserRow:
@@ -139,6 +99,7 @@ def _row(user: User) -> UserRow:
         name=user.username,
         role=role_of(user),
         is_active=user.is_active,
+        is_suspended=vars(user)["is_suspended"],
         has_password=user.has_usable_password(),
         last_login=user.last_login,
         created_at=user.date_joined,

@@ -151,7 +151,7 @@ class Connection:
                 code="panel_too_old",
             )
         advice = str(problem.get("advice", ""))
-        if response.status == HTTPStatus.UNAUTHORIZED:
+        if response.status == HTTPStatus.UNAUTHORIZED and not advice:
             advice = f"Create a new API token, then run: etcdpanel login {self.url}"
         is_bad_input = response.status in _BAD_INPUT_STATUSES
         return ClientError(

@@ -64,7 +64,7 @@ def test_a_change_keeps_the_omitted_fields(admin, api):
     assert admin.post("/users/ann/password-link/").json()["code"] == "user_inactive"
     assert change("ann", name="anna") == ("anna", "viewer", False)
     assert change("anna", is_active=True) == ("anna", "viewer", True)
-    assert api.found("/me/")["user"] == "anna"
+    assert api.get("/me/").status_code == 401
 
 
 def test_deleting_a_user_needs_the_name_and_ends_their_tokens(admin, api):

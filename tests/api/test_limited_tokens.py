@@ -10,7 +10,7 @@ from clusters.actions.external.examination import authorize_tunnel
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.core.errors import NotFoundError, PanelError, SpecError
 from clusters.models import ApiToken, Cluster, DiscoveryToken, Silence, Store
-from clusters.queries.accounts import api_tokens
+from clusters.queries.account_details import api_tokens
 from tests.api.conftest import ApiClient
 from tests.support import builders
 from tests.support.accounts.limited_tokens import OTHER, OWN, store_cluster, token_actor

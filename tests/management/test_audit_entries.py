@@ -56,6 +56,7 @@ ARGUMENTS = {
     "add_user": "b",
     "backup_panel": "panel.archive --passphrase-file key.txt",
     "change_connection": "external --endpoints 127.0.0.1:9",
+    "confirm_api_tokens": "unknown",
     "connect_cluster": "b --endpoints 127.0.0.1:9",
     "create_cluster": "b",
     "disconnect_cluster": "external --confirm external",

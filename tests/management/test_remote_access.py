@@ -28,6 +28,7 @@ LOCAL = {
     "reset_second_factor",
     "backup_panel",
     "restore_panel",
+    "confirm_api_tokens",
 }
 COMMANDS = sorted(
     {name for name, app in get_commands().items() if app == "clusters"}

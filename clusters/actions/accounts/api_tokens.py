@@ -1,26 +1,41 @@
 """Create and revoke API tokens."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from datetime import datetime, timedelta
 
+from allauth.socialaccount.models import SocialAccount
 from django.contrib.auth import get_user_model
 from django.db import transaction
+from django.utils import timezone
 from knox.crypto import hash_token
 
 from clusters.actions.audit import record
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import AccessLevel, Actor, authorize
-from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.core.errors import (
+    NotFoundError,
+    PanelError,
+    Problem,
+    SpecError,
+    field_error,
+)
 from clusters.core.names import is_dns_label
 from clusters.core.text import say
-from clusters.models import ApiToken, Cluster
+from clusters.models import ApiToken, Cluster, TokenOrigin
+from clusters.models.accounts.withdrawal import end_tokens
+from clusters.models.api_token import KEY_LENGTH, PAUSE_AFTER
+from clusters.models.backups.clock_guard import may_delete_by_age
+from clusters.queries.revocations import Revocation, find_revocation
 
 PREFIX = "pnl_"
 DEFAULT_DAYS = MAX_DAYS = 365
 MAX_NAME_LENGTH = 60
 MAX_CLUSTERS = 200
+# A password link can outlast the token that made it, by days.
+_ORIGINS_OUTLAST = timedelta(days=30)
 
 
+@transaction.atomic
 def create_token(
     username: str,
     name: str,
@@ -36,12 +51,15 @@ def create_token(
     """
     _validate_token(name, days)
     cluster_uuids = None if clusters is None else _find_cluster_uuids(clusters)
-    user = get_user_model().objects.filter(username=username, is_active=True).first()
+    # Lock, so that disabling the user either finds the token or prevents it.
+    users = get_user_model().objects.select_for_update(no_key=True)
+    user = users.filter(username=username, is_active=True).first()
     if user is None:
         raise NotFoundError(
             say("There is no active user named {name}.", name=username[:60]),
             code="no_such_user",
         )
+    account = SocialAccount.objects.filter(user=user).first()
     _, plain = ApiToken.objects.create(
         user=user,
         expiry=timedelta(days=days),
@@ -49,6 +67,7 @@ def create_token(
         name=name,
         read_only=read_only,
         cluster_uuids=cluster_uuids,
+        pauses_at=account.last_login + PAUSE_AFTER if account else None,
     )
     return str(plain)
 
@@ -66,7 +85,7 @@ def new_api_token(
     """Create a token for the actor, with its user's role unless it is limited.
 
     A superuser may create one for another user. It expires no later than the actor's
-    own token.
+    own token, and is revoked with it.
     """
     actor_name = actor.user.get_username() if actor.user else ""
     if username not in {"", actor_name}:
@@ -77,26 +96,91 @@ def new_api_token(
             owner, name, days=days, read_only=read_only, clusters=clusters
         )
         limits = {"days": days, "read_only": read_only, "clusters": clusters}
-        if actor.token is not None and _shorten(plain, actor.token.expiry):
-            limits["expires_at"] = actor.token.expiry.isoformat()
+        if actor.token is not None:
+            hold_own_token(actor)
+            if _shorten(plain, actor.token.expiry):
+                limits["expires_at"] = actor.token.expiry.isoformat()
+            _store_origin(plain, actor.token)
         record(actor, target=name, new={"user": owner, **limits})
     return plain
 
 
-@action("api_token.revoke", Policy.MANAGE_OWN_ACCOUNT)
-def revoke_api_token(actor: Actor, token_key: str) -> ApiToken:
-    """Revoke one of the actor's tokens; a superuser may revoke any."""
-    tokens = ApiToken.objects.select_related("user").filter(token_key=token_key)
-    if not actor.is_admin:
-        tokens = tokens.filter(user=actor.user)
-    token: ApiToken | None = tokens.first()
-    if token is None:
+def preview_revocation(
+    actor: Actor, token_key: str, *, keep: Collection[str] = ()
+) -> Revocation:
+    """Return what `revoke_api_token` would end. It also takes a complete token."""
+    authorize(actor, AccessLevel.MANAGE_TOKENS)
+    key, kept = token_key[:KEY_LENGTH], {each[:KEY_LENGTH] for each in keep}
+    own = {actor.token.token_key} if actor.token else set()
+    is_key = key.isascii() and key.isprintable()  # databases reject NUL
+    found = find_revocation(key, kept | own) if is_key else None
+    if found is None or not (actor.is_admin or found.user == actor.name):
         raise NotFoundError(say("There is no such token."), code="no_such_token")
+    if unrelated := sorted(kept.difference(found.kept)):
+        text = say(
+            "No token with the ID {kept} was made with {key}.",
+            kept=ascii(unrelated[0]),
+            key=key,
+        )
+        raise field_error("keep", "not_a_descendant", text)
+    return found
+
+
+@action("api_token.revoke", Policy.MANAGE_OWN_ACCOUNT)
+def revoke_api_token(
+    actor: Actor, token_key: str, *, keep: Collection[str] = ()
+) -> Revocation:
+    """Revoke a token of the actor, or as a superuser any, and all that it has made.
+
+    The descendants in `keep` stay, and so does the actor's own token if it is one: that
+    is a rotation. They remain descendants, so revoking the same key again ends them.
+    """
     with transaction.atomic():
-        tokens.delete()
-        old = {"user": token.user.get_username()}
-        record(actor, target=token.name, old=old)
-    return token
+        revocation = preview_revocation(actor, token_key, keep=keep)
+        apply_revocation(actor, revocation)
+    return revocation
+
+
+def apply_revocation(actor: Actor, revocation: Revocation) -> None:
+    """End the tokens and record that. The caller authorizes, in a transaction."""
+    end_tokens([revocation.key], revocation.kept)
+    ended = {
+        "descendants": [token.key for token in revocation.descendants],
+        "links_of": revocation.password_links,
+    }
+    record(
+        actor,
+        "api_token.revoke",
+        target=revocation.name,
+        old={"user": revocation.user} | {k: v for k, v in ended.items() if v},
+        new={"kept": revocation.kept} if revocation.kept else None,
+    )
+
+
+def hold_own_token(actor: Actor) -> None:
+    """Delay any revocation of the actor's token until the transaction ends.
+
+    It then finds what the transaction has made. PanelError if it came first.
+    """
+    if actor.token is None:
+        return
+    if not ApiToken.objects.select_for_update().filter(pk=actor.token.pk):
+        text = say("The API token that requested this was revoked.")
+        raise PanelError(text, code="not_allowed")
+
+
+def _store_origin(plain: str, maker: ApiToken) -> None:
+    token = ApiToken.objects.get(digest=hash_token(plain))
+    TokenOrigin.objects.create(
+        key=token.token_key,
+        expiry=token.expiry,
+        made_with=maker.token_key,
+        maker_id=maker.user_id,
+        maker_name=maker.name,
+    )
+    unneeded = TokenOrigin.objects.filter(expiry__lt=timezone.now() - _ORIGINS_OUTLAST)
+    if unneeded.exists() and may_delete_by_age():
+        unneeded.delete()
 
 
 def _shorten(plain: str, latest_expiry: datetime | None) -> bool:

@@ -7,7 +7,6 @@ from allauth.socialaccount.models import SocialAccount
 from django.contrib.auth.models import User
 from django.db import IntegrityError, transaction
 
-from clusters.actions.accounts.sessions import end_sessions
 from clusters.actions.accounts.users import set_viewer
 from clusters.actions.audit import record, record_refusal
 from clusters.actions.submission import Actor
@@ -16,7 +15,9 @@ from clusters.core.oidc import Identity, OidcSettings
 from clusters.core.old_names import OLD_ROLES
 from clusters.core.text import say
 from clusters.models import ApiToken
+from clusters.models.api_token import PAUSE_AFTER
 from clusters.models.roles import UserRole, role_of
+from clusters.queries.revocations import find_ending_keys
 
 LOGIN = "session.login"
 
@@ -55,7 +56,11 @@ def _save_account(
 ) -> User | None:
     # A subject is unique only within its issuer.
     key = {"provider": oidc.issuer, "uid": identity.subject}
-    account = SocialAccount.objects.select_for_update().filter(**key).first()
+    # The user first, as when an admin disables them at the same time.
+    linked = SocialAccount.objects.filter(**key)
+    users = User.objects.select_for_update(no_key=True)
+    list(users.filter(pk__in=linked.values("user")))
+    account = linked.first()
     if account is None and role is None:
         return None
     is_new = account is None
@@ -65,15 +70,16 @@ def _save_account(
     # An account that an admin disabled stays disabled, whatever its groups are.
     is_enabled = user.is_active or account.extra_data.get("suspended", False)
     user.is_active = is_enabled and role is not None
+    revoked = [] if user.is_active else find_ending_keys(user.pk)  # by saving the user
     _set_role(user, role or UserRole.VIEWER)
     groups = sorted(identity.groups & oidc.mapped_groups)
     account.extra_data = {"groups": groups, "suspended": is_enabled and role is None}
     account.save()
     new = _describe(account)
-    if role is None:
-        end_sessions(user)
-        if revoked := ApiToken.objects.filter(user=user).delete()[0]:
-            new["api_tokens_revoked"] = revoked
+    if revoked:
+        new["api_tokens_revoked"] = len(revoked)
+    tokens = ApiToken.objects.filter(user=user)
+    tokens.update(pauses_at=account.last_login + PAUSE_AFTER)
     changed = {name for name in new if new[name] != old.get(name)}
     if changed:
         record(

@@ -13,12 +13,12 @@ from clusters.actions.accounts.second_factor_codes import (
     use_code,
     wrong_code_error,
 )
-from clusters.actions.accounts.sessions import end_sessions
 from clusters.actions.audit import record
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, NotFoundError, PanelError
 from clusters.core.text import say
+from clusters.models.accounts.sessions import end_sessions
 from clusters.queries.login_methods import has_second_factor
 
 

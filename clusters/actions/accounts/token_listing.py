@@ -3,7 +3,6 @@
 from dataclasses import dataclass
 
 from django.db.models import QuerySet
-from knox.settings import CONSTANTS
 
 from clusters.actions.accounts.named_users import show_user
 from clusters.actions.policy import Policy, action
@@ -12,6 +11,12 @@ from clusters.core.errors import NotFoundError
 from clusters.core.old_names import OLD_ROLES
 from clusters.core.text import say
 from clusters.models import ApiToken
+from clusters.models.accounts.lineage import (
+    ReplacedToken,
+    find_family,
+    find_replaced_tokens,
+)
+from clusters.models.api_token import KEY_LENGTH
 from clusters.models.roles import UserRole, role_of
 from clusters.queries.account_details import TokenDetails, token_details
 
@@ -49,12 +54,24 @@ def list_api_tokens(actor: Actor, user: str = "") -> tuple[TokenDetails, ...]:
     return token_details(rows.filter(user__username=user) if user else rows)
 
 
+def list_replaced_tokens(actor: Actor) -> list[ReplacedToken]:
+    """Return the replaced tokens that the actor may revoke and does not succeed."""
+    authorize(actor, AccessLevel.MANAGE_TOKENS)
+    own = actor.token.token_key if actor.token else None
+    return [
+        token
+        for token in find_replaced_tokens()
+        if (actor.is_admin or token.user == actor.name)
+        and not (own and own in find_family([token.key]))
+    ]
+
+
 def find_api_token(actor: Actor, key: str) -> TokenDetails:
     """Return a token by its key or its complete value."""
     authorize(actor, AccessLevel.MANAGE_TOKENS)
     rows = _visible_tokens(actor)
     if key.isascii() and key.isprintable():
-        key = key[: CONSTANTS.TOKEN_KEY_LENGTH]
+        key = key[:KEY_LENGTH]
         for found in token_details(rows.filter(token_key=key)):
             return found
     raise NotFoundError(say("There is no such token."), code="no_such_token")

@@ -36,6 +36,11 @@ from clusters.models import (
 from clusters.models.roles import role_of
 from clusters.queries.notifications.channels import find_channel
 
+# These need allauth's models, which `diagnose` does not install.
+lazy from clusters.queries.accounts import user_row
+lazy from clusters.queries.login_methods import is_oidc_user
+lazy from clusters.queries.revocations import find_ending_keys
+
 _CLUSTER_SETTINGS = (
     *("size", "version", "options", "bind_address", "network", "etcd_id"),
     *("hands_off", "replace_after", "free_space_days", "server_names", "is_protected"),
@@ -209,6 +214,9 @@ def user(arguments: Arguments) -> Subject:
 def describe_user(row: User) -> Subject:
     settings = _read(row, ("username", "is_active", "is_staff", "email"))
     settings["role"] = role_of(row).name.lower().replace("superuser", "admin")
+    settings["api_tokens"] = find_ending_keys(row.pk)
+    if is_oidc_user(row.pk):
+        settings["is_suspended"] = user_row(row.pk).is_suspended
     return Subject(target=row.username, settings=settings)
 
 

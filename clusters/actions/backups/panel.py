@@ -37,7 +37,8 @@ from clusters.disk import (
     translate_os_errors,
     write_secret,
 )
-from clusters.models import Cluster, Host, Installation
+from clusters.models import ApiToken, Cluster, Host, Installation
+from clusters.models.accounts.withdrawal import suspend_restored_access
 from clusters.models.backups.folder_identity import adopt_folder
 from clusters.models.db.database_dump import (
     dump_database,
@@ -69,6 +70,7 @@ class RestoredPanel:
     reencrypted: bool
     # Process hosts whose members' data is not in this home
     absent_hosts: tuple[str, ...]
+    suspended_tokens: int
 
 
 @sensitive_variables()
@@ -172,6 +174,7 @@ def _restore(actor: Actor, source: str, archive: ArchiveReader) -> RestoredPanel
         keys: list[str] = header["secret_keys"]
         with _decrypting_with(keys), load_database(header, records):
             mark_restored()
+            suspend_restored_access()
             taken = {"created_at": header["created_at"]}
             record(actor, "panel.restore", target=source, new=taken)
             # Files have no rollback, so they come last.
@@ -186,6 +189,7 @@ def _restore(actor: Actor, source: str, archive: ArchiveReader) -> RestoredPanel
         clusters=Cluster.objects.count(),
         reencrypted=reencrypted,
         absent_hosts=tuple(n for n in names if not (home / "hosts" / n).is_dir()),
+        suspended_tokens=ApiToken.objects.exclude(expiry__lt=timezone.now()).count(),
     )
 
 

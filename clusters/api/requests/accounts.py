@@ -9,8 +9,9 @@ from clusters.api.fields import (
     StrictSerializer,
     UnitDurationField,
 )
-from clusters.api.requests.base import PageQuery, optional_flag
+from clusters.api.requests.base import MAX_PAGE_SIZE, PageQuery, optional_flag
 from clusters.core.quantities import DAY
+from clusters.models.api_token import KEY_LENGTH
 
 _NAME = "1 to 150 letters, digits and `@ . + - _`."
 _ROLE = "`viewer`, `operator` or `admin`."
@@ -31,7 +32,7 @@ class PanelUserChangeBody(StrictSerializer):
     role = StrictCharField(required=False, help_text=_ROLE)
     is_active = StrictBooleanField(
         required=False,
-        help_text="If false, their sessions and tokens are refused.",
+        help_text="False ends their sessions, password links and API tokens for good.",
     )
 
 
@@ -73,6 +74,18 @@ class ApiTokenBody(StrictSerializer):
         required=False,
         allow_null=True,
         help_text="Names of the only clusters that it can reach. Default: all.",
+    )
+
+
+class ApiTokenRevokeQuery(StrictSerializer):
+    """The exceptions of a revocation."""
+
+    keep = BoundedListField(
+        child=StrictCharField(max_length=KEY_LENGTH),
+        max_length=MAX_PAGE_SIZE,
+        default=(),
+        help_text="The `key` of a token that was made with it and shall stay valid, "
+        "such as its successor. Repeatable.",
     )
 
 

@@ -15,6 +15,10 @@ class PanelUserAnswer(Answer):
     """A user of the panel."""
 
     role = described(_ROLE)
+    is_suspended = described(
+        "Inactive only until a login with a mapped OpenID Connect group. Setting "
+        "`is_active` to false also refuses that login."
+    )
 
 
 class PasswordLinkAnswer(Answer):
@@ -37,6 +41,12 @@ class ApiTokenAnswer(Answer):
     clusters = described(
         "The existing clusters that it is limited to. Null: all clusters."
     )
+    is_suspended = described(
+        "Refused since the panel was restored, until `etcdpanel token confirm`."
+    )
+    is_paused = described("Refused until its user logs in with OpenID Connect again.")
+    pauses_at = described("30 days after that login. Null for a local account.")
+    made_with = described("The `key` of the token that created it, if one did.")
 
 
 class NewApiTokenAnswer(ApiTokenAnswer):

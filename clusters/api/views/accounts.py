@@ -16,6 +16,7 @@ from clusters.api.errors import CONTENT_TYPE
 from clusters.api.requests.accounts import (
     ApiTokenBody,
     ApiTokenListQuery,
+    ApiTokenRevokeQuery,
     PanelUserBody,
     PanelUserChangeBody,
     PanelUserDeleteQuery,
@@ -189,8 +190,8 @@ class ApiTokens(ApiView):
         operation_id="create_api_token",
         summary="Create an API token",
         description="It has at most its owner's role, and expires no later than the "
-        "token that creates it. A token that is read-only or limited to clusters "
-        "cannot list, create or revoke tokens.",
+        "token that creates it, and is revoked with that. A token that is read-only or "
+        "limited to clusters cannot list, create or revoke tokens.",
         request=ApiTokenBody,
         responses={201: NewApiTokenAnswer},
     )
@@ -229,10 +230,14 @@ class ApiToken(ApiView):
     @extend_schema(
         operation_id="revoke_api_token",
         summary="Revoke an API token",
+        description="The tokens and password links that were made with it end too, "
+        "except `keep` and the token of this request. To rotate a token, create its "
+        "successor with it, and send this request with the successor. Revoking the old "
+        "`key` again ends the tokens that stayed.",
+        parameters=[ApiTokenRevokeQuery],
         responses={204: OpenApiResponse(description="The token no longer works.")},
     )
     def delete(self, request: Request, key: str) -> Response:
-        parse_query(request, NoQuery)
-        actor = self.get_actor()
-        actions.revoke_api_token(actor, token_listing.find_api_token(actor, key).key)
+        query = parse_query(request, ApiTokenRevokeQuery)
+        actions.revoke_api_token(self.get_actor(), key, keep=query["keep"])
         return Response(status=status.HTTP_204_NO_CONTENT)

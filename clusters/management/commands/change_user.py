@@ -31,7 +31,7 @@ class Command(PanelCommand):
         parser.add_argument(
             "--active",
             action=BooleanOptionalAction,
-            help=_("allow or refuse the user's logins, sessions and API tokens"),
+            help=_("allow logins, or refuse them and end all sessions and API tokens"),
         )
 
     def run(self, args: Namespace) -> ExitCode:

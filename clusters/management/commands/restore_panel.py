@@ -126,6 +126,20 @@ class Command(PanelCommand):
                 % ", ".join(restored.absent_hosts)
             )
         self.print_line(
+            _(
+                "Sessions and password links have ended. Users log in as at the time "
+                "of the backup: disable those who have lost their access since."
+            )
+        )
+        if restored.suspended_tokens:
+            self.print_line(
+                _(
+                    "API tokens that are suspended until you confirm them: %s. List "
+                    "them on this machine with: etcdpanel token confirm"
+                )
+                % restored.suspended_tokens
+            )
+        self.print_line(
             _("Start the panel. It takes over from the original.")
             if took_over
             else _(

@@ -9,8 +9,7 @@ from dataclasses import replace
 from django.core.management.base import OutputWrapper
 from django.core.management.color import color_style, no_style
 from django.db import InterfaceError, OperationalError, connections
-from django.db.models import Q
-from django.utils import timezone, translation
+from django.utils import translation
 from django.utils.translation import gettext as _
 
 from clusters.actions.submission import Actor, authorize
@@ -131,9 +130,7 @@ class CommandRun:
 
     def _reauthorize(self) -> bool:
         """Reload the command's actor, and return whether it still has access."""
-        unexpired = Q(expiry=None) | Q(expiry__gt=timezone.now())
-        tokens = ApiToken.objects.select_related("user__restriction").filter(unexpired)
-        token = tokens.filter(pk=self.token_id).first()
+        token = ApiToken.find_valid(self.token_id)
         if token is None:
             return False
         command = self._command

@@ -20,6 +20,7 @@ from django.views.decorators.http import require_http_methods
 from clusters.actions import Actor
 from clusters.actions.accounts.second_factor import verify_second_factor
 from clusters.core.errors import PanelError
+from clusters.models.accounts.sessions import PENDING_LOGIN
 from clusters.models.operation import Via
 from clusters.queries.login_methods import (
     get_oidc_settings,
@@ -30,7 +31,6 @@ from clusters.queries.outages import is_development_server
 from clusters.web.accounts.second_factor_forms import CodeForm
 
 CODE_TIMEOUT = timedelta(minutes=5)
-_PENDING = "pending_login"
 # Its path is stored in every session.
 _BACKEND = "django.contrib.auth.backends.ModelBackend"
 
@@ -54,7 +54,7 @@ class Login(LoginView):
             log_in(self.request, user)
             return HttpResponseRedirect(self.get_success_url())
         self.request.session.cycle_key()
-        self.request.session[_PENDING] = {
+        self.request.session[PENDING_LOGIN] = {
             "user": user.pk,
             "hash": user.get_session_auth_hash(),
             "until": (timezone.now() + CODE_TIMEOUT).timestamp(),
@@ -107,7 +107,7 @@ def log_in(request: HttpRequest, user: User) -> None:
 
 def _find_pending_user(request: HttpRequest) -> User | None:
     """Return the user who just gave a password that is still the right one."""
-    pending = request.session.get(_PENDING)
+    pending = request.session.get(PENDING_LOGIN)
     if pending is None or pending["until"] < timezone.now().timestamp():
         return None
     user = User.objects.filter(pk=pending["user"], is_active=True).first()
@@ -118,7 +118,7 @@ def _find_pending_user(request: HttpRequest) -> User | None:
 
 
 def _complete_login(request: HttpRequest, user: User, kind: str) -> HttpResponse:
-    next_url = request.session.pop(_PENDING)["next"]
+    next_url = request.session.pop(PENDING_LOGIN)["next"]
     log_in(request, user)
     if kind == "recovery_codes":
         left = login_methods(user.pk).recovery_codes_left

@@ -159,6 +159,9 @@ HELPERS = {
         "COMMANDS",
         "OBSERVE_SECONDS",
     ),
+    "preview_revocation",  # only reads, and checks the role
+    "apply_revocation",  # for the admin site, after Django's permission check
+    "discard_password_link",  # after the link was used
     "find_repeated_copy",  # only the actor's own operation
     *("IncomingKeys", "discard_file"),  # only for a file that the actor has staged
     # Logging in; tests/web/accounts/ checks who may call them

@@ -51,6 +51,7 @@ def restore(original, tmp_path, tmp_path_factory):
         arguments = ("restore-panel", *map(str, source), *flags)
         done = site.panel.command(*arguments, module="etcdpanel")
         assert done.returncode == 0, done.stdout + done.stderr
+        site.panel.command("token", "confirm", "--all", module="etcdpanel")
         (home / TOKEN).write_text(original.client.token)
         site.client = PanelClient(site.panel.start())
         return site

@@ -16,6 +16,7 @@ _CHANGED = {
     "clusters_installation": {
         *("awaits_takeover", "snapshot_folder_id", "snapshot_folder_location")
     },
+    "clusters_apitoken": {"is_suspended"},
     "clusters_place": {"owner", "busy_until", "listed_at", "next_try_at"},
 }
 _IDENTITY = encryption.new_identity()
@@ -55,6 +56,8 @@ def read_tables():
         rows = model._base_manager.all()
         if name == "clusters_auditentry":
             rows = rows.exclude(action__startswith="panel.")
+        if name == "clusters_passwordlink":
+            rows = rows.none()
         columns = {field.attname for field in model._meta.concrete_fields}
         values = rows.values(*columns - _CHANGED.get(name, set()))
         tables[name] = sorted(

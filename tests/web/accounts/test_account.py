@@ -79,7 +79,7 @@ def test_token_is_revoked_after_confirmation(visitor):
     assert api_client(plain).get(LIST).status_code == 200
     assert visitor.post(link["href"]).redirect_url == "/account/"
     assert api_client(plain).get(LIST).status_code == 401
-    assert "Revoked the token ci." in visitor.get("/account/").text
+    assert "Revoked the token ci of ann." in visitor.get("/account/").text
 
 
 def test_token_of_another_user_is_not_found(visitor, bob):

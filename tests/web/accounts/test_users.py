@@ -44,7 +44,7 @@ def test_a_new_user_chooses_a_password_by_a_link_that_works_once(
     assert entered.redirect_url == "/"
     assert "Viewer" in anonymous_visitor.get("/account/").text
     again = Visitor().get(path)
-    assert "This link has already been used or has expired." in again.text
+    assert "This link was used, replaced or withdrawn, or has expired." in again.text
     assert again.status == 200
 
 

@@ -1,0 +1,1 @@
+"""Which credentials belong together, and how they end."""
