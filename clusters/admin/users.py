@@ -7,7 +7,7 @@ from allauth.account import admin as account_admin
 from allauth.mfa import admin as mfa_admin
 from allauth.socialaccount import admin as social_admin
 from django import forms
-from django.contrib import admin
+from django.contrib import admin, messages
 from django.contrib.auth.admin import GroupAdmin, UserAdmin
 from django.contrib.auth.forms import AdminUserCreationForm, UserChangeForm
 from django.contrib.auth.models import Group, User
@@ -26,6 +26,7 @@ from clusters.core.errors import ConflictError
 from clusters.models.roles import is_viewer, role_of
 from clusters.queries.accounts import ROLES
 from clusters.queries.login_methods import is_oidc_user
+from clusters.queries.revocations import build_disabling_note, describe_others_tokens
 from clusters.queries.texts import translate
 
 
@@ -154,6 +155,9 @@ class PanelUserAdmin(_AccessAdmin, UserAdmin):
         form: Any,
         change: bool,  # noqa: FBT001 (Django's signature)
     ) -> None:
+        if change and "is_active" in form.changed_data and not obj.is_active:
+            note = build_disabling_note(obj.pk, obj.username)
+            messages.warning(request, translate(note.text))
         super().save_model(request, obj, form, change)
         if "is_viewer" in form.cleaned_data:
             set_viewer(obj, viewer=form.cleaned_data["is_viewer"])
@@ -168,6 +172,8 @@ class PanelUserAdmin(_AccessAdmin, UserAdmin):
         if not get_active_superuser_ids() - {user.pk for user in users}:
             last = gettext("the last admin who can log in")
             protected = [*protected, last]
+        others = (describe_others_tokens(user.pk) for user in users)
+        deleted += map(translate, filter(None, others))
         return deleted, counts, perms_needed, protected
 
     @admin.display(description=_("Read-only (Viewer)"), boolean=True)

@@ -405,7 +405,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "disable": _switch(
             "change_user",
             "--no-active",
-            _("Refuse a user's logins, sessions and API tokens."),
+            _("Refuse a user's logins, and end their sessions and API tokens."),
             "ann",
         ),
         "enable": _switch("change_user", "--active", _("Enable a user again."), "ann"),
@@ -418,6 +418,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
         "list": Verb("list_api_tokens"),
         "create": Verb("create_api_token", first="--name NAME"),
         "revoke": Verb("revoke_api_token"),
+        "confirm": Verb("confirm_api_tokens"),
     },
     "audit": {"list": Verb("list_audit", first=_CLUSTER)},
     "panel": {

@@ -9,9 +9,10 @@ from django.db import transaction
 from django.urls import reverse
 
 from clusters.actions.accounts import users
+from clusters.actions.accounts.local_accounts import mapped_access_error
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
-from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
+from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.old_names import OLD_ROLES
 from clusters.core.text import say
 from clusters.queries.account_details import UserDetails, user_details
@@ -53,10 +54,12 @@ def update_user(actor: Actor, name: str, change: UserChange) -> UserDetails:
     """Apply a change; ConflictError if no admin would be left."""
     with transaction.atomic():
         row = _find_user(name)
+        if change.is_active and row.is_suspended:
+            raise mapped_access_error(row.name)
         request = users.UserRequest(
             name=row.name if change.name is None else change.name,
             role=row.role if change.role is None else parse_role(change.role),
-            is_active=row.is_active if change.is_active is None else change.is_active,
+            is_active=row.is_enabled if change.is_active is None else change.is_active,
         )
         users.change_user(actor, row.id, request)
         return user_details(user_row(row.id))
@@ -71,14 +74,8 @@ def remove_user(actor: Actor, name: str, *, confirm: str) -> None:
 @action("user.issue_password_link", Policy.MANAGE_USERS, target="name")
 def create_password_path(actor: Actor, name: str) -> str:
     """Return the path of a one-time page on which the user sets a password."""
-    row = _find_user(name)
-    if not row.is_active:
-        raise ConflictError(
-            say("{name} is disabled and cannot log in.", name=row.name),
-            code="user_inactive",
-            advice=say("Enable the user first."),
-        )
-    return reverse("set_password", args=users.password_link(actor, row.id))
+    link = users.password_link(actor, _find_user(name).id)
+    return reverse("set_password", args=link)
 
 
 def parse_role(name: str) -> str:

@@ -1,18 +1,13 @@
 """Create, change and delete users."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from django.contrib.auth.models import User
-from django.contrib.auth.tokens import default_token_generator
 from django.core.exceptions import ValidationError
 from django.db import IntegrityError, transaction
-from django.utils.encoding import force_bytes
-from django.utils.http import urlsafe_base64_encode
 
-from clusters.actions.accounts.local_accounts import (
-    require_local_account,
-    require_mapped_access,
-)
+from clusters.actions.accounts.local_accounts import apply_mapped_access
+from clusters.actions.accounts.password_links import replace_password_link
 from clusters.actions.audit import subjects
 from clusters.actions.policy import Policy, atomic_action
 from clusters.actions.submission import Actor
@@ -20,7 +15,9 @@ from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecErro
 from clusters.core.text import say
 from clusters.models import Restriction
 from clusters.models.roles import UserRole, role_of
+from clusters.queries.advisory import report_advisory
 from clusters.queries.login_methods import oidc_user_ids
+from clusters.queries.revocations import build_disabling_note
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,11 +45,17 @@ def change_user(actor: Actor, user_id: int, request: UserRequest) -> User:
     """
     with transaction.atomic():
         user = _find_user(user_id)
-        require_mapped_access(user, request.role, is_active=request.is_active)
         stays_superuser = request.is_active and request.role == UserRole.SUPERUSER
         if not stays_superuser:
             require_other_superuser(user)
-        return _save_user(user, request)
+        is_active = apply_mapped_access(
+            user, request.role, is_enabled=request.is_active
+        )
+        ends_access = user.is_active and not is_active
+        notes = [build_disabling_note(user.pk, request.name)] if ends_access else []
+        _save_user(user, replace(request, is_active=is_active))
+    report_advisory(notes)
+    return user
 
 
 @atomic_action("user.delete", Policy.MANAGE_USERS, subjects.user)
@@ -73,12 +76,9 @@ def delete_user(actor: Actor, user_id: int, *, confirm: str) -> None:
 def password_link(actor: Actor, user_id: int) -> tuple[str, str]:
     """Return the user ID and token for a one-time link to set a password.
 
-    The current password works until the link is used.
+    It replaces the user's previous link. The current password works until it is used.
     """
-    user = _find_user(user_id)
-    require_local_account(user)
-    uid = urlsafe_base64_encode(force_bytes(user.pk))
-    return uid, default_token_generator.make_token(user)
+    return replace_password_link(actor, _find_user(user_id))
 
 
 def require_other_superuser(user: User) -> None:

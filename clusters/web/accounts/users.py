@@ -15,13 +15,18 @@ from clusters import actions
 from clusters.actions.accounts.users import UserRequest
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.core.errors import ConflictError, SpecError
-from clusters.queries.accounts import api_tokens, user_list, user_row
+from clusters.queries.account_details import api_tokens
+from clusters.queries.accounts import user_list, user_row
+from clusters.queries.advisory import collect_advisory
 from clusters.queries.login_methods import (
     login_methods,
     oidc_user_ids,
     second_factor_user_ids,
 )
+from clusters.queries.revocations import describe_others_tokens
+from clusters.queries.texts import translate
 from clusters.web.accounts.forms import ConfirmForm, UserForm
+from clusters.web.refusals import flash_advisory
 from clusters.web.responses import (
     INVALID,
     error_context,
@@ -53,6 +58,8 @@ def create(request: HttpRequest) -> HttpResponse:
     if request.method == "POST" and form.is_valid():
         try:
             created = actions.create_user(get_actor(request), _user_request(form))
+            if not created.is_active:
+                return redirect("users")
             return _render_password_link(request, created.pk)
         except SpecError as error:
             form.add_spec_error(error)
@@ -65,16 +72,18 @@ def create(request: HttpRequest) -> HttpResponse:
 def user(request: HttpRequest, user_id: int) -> HttpResponse:
     """Show or change a user's name, role and active flag; list their API tokens."""
     found = user_row(user_id)
-    initial = {"name": found.name, "role": found.role, "is_active": found.is_active}
+    initial = {"name": found.name, "role": found.role, "is_active": found.is_enabled}
     form = UserForm(request.POST if request.method == "POST" else None, initial=initial)
     conflict, status = None, 200
     if request.method == "POST" and form.is_valid():
         try:
-            changed = actions.change_user(
-                get_actor(request), user_id, _user_request(form)
-            )
+            with collect_advisory() as notes:
+                changed = actions.change_user(
+                    get_actor(request), user_id, _user_request(form)
+                )
             message = _("Saved {name}.").replace("{name}", changed.username)
             messages.success(request, message)
+            flash_advisory(request, notes)
             return redirect("users")
         except SpecError as error:
             form.add_spec_error(error)
@@ -118,6 +127,7 @@ def delete(request: HttpRequest, user_id: int) -> HttpResponse:
         except ConflictError as error:
             conflict, status = error_context(error), error_status(error)
     context = {"found": found, "form": form, "conflict": conflict}
+    context["others_tokens"] = translate(describe_others_tokens(user_id))
     return render(request, "users/delete.html", context, status=status)
 
 

@@ -136,8 +136,8 @@ def test_losing_all_groups_ends_sessions_and_tokens_for_good(person, root):
 
     assert not is_logged_in(person.log_in("other"))
     assert script.get("/api/v1/clusters/").status_code == 401
-    enable = {"name": "bo", "role": "look", "is_active": "on"}
-    assert root.post(f"/users/{bo().pk}/", enable).status == 409
+    root.post(f"/users/{bo().pk}/", name="bo", role="look", is_active="on")
+    assert not bo().is_active
 
     assert is_logged_in(person.log_in("admins"))
     assert not is_logged_in(earlier)
