@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from django.db import IntegrityError, transaction
 from django.db.models.functions import Now
 
-from clusters.actions.audit import record_settings, subjects
+from clusters.actions.audit import channel_tests, record_settings, subjects
 from clusters.actions.enqueue import announce_request
 from clusters.actions.notifications.completion import cancel_pending
 from clusters.actions.notifications.composition import create_test_delivery
@@ -129,9 +129,7 @@ def replace_channel_secret(actor: Actor, reference: Reference) -> SavedChannel:
     return SavedChannel(channel.pk, secret)
 
 
-@atomic_action(
-    "channel.test", Policy.MANAGE_NOTIFICATIONS, subjects.channel, always=True
-)
+@action("channel.test", Policy.MANAGE_NOTIFICATIONS, subjects.channel)
 def send_test_notification(actor: Actor, reference: Reference) -> Delivery:
     """Have a worker make one attempt, even if the channel is disabled."""
     with _locked(reference) as channel:
@@ -139,7 +137,9 @@ def send_test_notification(actor: Actor, reference: Reference) -> Delivery:
         row.update(due_at=Now())
         transaction.on_commit(partial(announce_request, channel.pk))
         waiting = channel.deliveries.filter(is_test=True, state=DeliveryState.PENDING)
-        return waiting.first() or create_test_delivery(channel, database_now(row))
+        delivery = waiting.first() or create_test_delivery(channel, database_now(row))
+        channel_tests.record_test_request(actor, delivery)
+        return delivery
 
 
 @atomic_action("channel.remove", Policy.MANAGE_NOTIFICATIONS, subjects.channel)

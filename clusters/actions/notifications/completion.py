@@ -4,6 +4,7 @@ from datetime import datetime, timedelta
 
 from django.db.models import QuerySet
 
+from clusters.actions.audit.channel_tests import record_test_result
 from clusters.core.alerts.notification import EventKind
 from clusters.models import Alert, Channel, ChannelAlert, Delivery
 from clusters.models.notification import DeliveryState
@@ -67,6 +68,8 @@ def _end(delivery: Delivery, state: DeliveryState) -> None:
     delivery.alerts.update(delivery=None)
     delivery.state, delivery.body, delivery.next_attempt_at = state, "", None
     delivery.save()
+    if delivery.is_test:
+        record_test_result(delivery)
     ended = delivery.channel.deliveries.exclude(state=DeliveryState.PENDING)
     if oldest := list(ended.values_list("pk", flat=True)[LOG_LENGTH:]):
         ended.filter(pk__in=oldest).delete()

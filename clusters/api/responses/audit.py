@@ -16,6 +16,10 @@ class AuditEntryAnswer(Answer):
     action = described("Such as `snapshot.download`.")
     cluster = described("The cluster's name, or empty.")
     target = described("The member, snapshot, key, user or other object.")
+    operation_state = described(
+        "The current state of `operation`, whose request `outcome` is about. Empty if "
+        "there is none."
+    )
     outcome = described("`succeeded`, `denied`, `rejected`, `failed` or `started`.")
     code = described("The error code, or empty.")
     operation = described("The operation that it started or controlled.")

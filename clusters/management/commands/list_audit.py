@@ -86,6 +86,6 @@ def _format_entry(row: AuditRow) -> tuple[str, ...]:
         f"{row.interface} {row.address}".strip(),
         row.action,
         _("%s (deleted)") % row.cluster if row.cluster_deleted else row.cluster or "-",
-        row.outcome,
+        _("accepted, then failed") if row.has_failed_later else row.outcome,
         "; ".join(filter(None, (row.target, row.code, *changes))),
     )

@@ -12,6 +12,8 @@ from django.contrib.auth.models import User
 from django.db.models import Q, QuerySet
 
 from clusters.models import ApiToken, AuditEntry, Cluster, Operation
+from clusters.models.audit import Outcome
+from clusters.models.operation import OperationState
 from clusters.queries.audit.filters import INTERFACES, AuditFilter
 
 CURSOR = re.compile(r"^([0-9]{1,17})-([0-9]{1,18})$")
@@ -20,6 +22,7 @@ _MIGRATION = "migration."
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
 _INTERFACE_NAMES: Mapping[str, str] = {via: name for name, via in INTERFACES.items()}
+_CONTROLS = ("operation.cancel", "operation.dismiss", "operation.pause")
 
 
 class Reader(Protocol):
@@ -63,6 +66,15 @@ class AuditRow:
     operation: uuid.UUID | None
     old: Mapping[str, Any]
     new: Mapping[str, Any]
+    operation_state: str
+
+    @property
+    def has_failed_later(self) -> bool:
+        """Return whether the request started an operation that has failed."""
+        is_accepted = self.outcome == Outcome.SUCCEEDED
+        is_failed = self.operation_state == OperationState.FAILED
+        # Pausing or dismissing an operation succeeds whatever becomes of it.
+        return is_accepted and is_failed and not self.action.startswith(_CONTROLS)
 
     @property
     def changes(self) -> list[SettingChange]:
@@ -116,6 +128,10 @@ def _visible_entries(reader: Reader) -> QuerySet[AuditEntry]:
 def _build_rows(reader: Reader, entries: Sequence[AuditEntry]) -> list[AuditRow]:
     ids = {entry.cluster_id for entry in entries if entry.cluster_id}
     deleted = ids - set(Cluster.objects.filter(pk__in=ids).values_list("pk", flat=True))
+    operations = {entry.operation_id for entry in entries if entry.operation_id}
+    states: dict[uuid.UUID | None, str] = dict(
+        Operation.objects.filter(pk__in=operations).values_list("pk", "state")
+    )
     own_id = reader.user.pk if reader.user else None
     rows = [
         AuditRow(
@@ -135,6 +151,7 @@ def _build_rows(reader: Reader, entries: Sequence[AuditEntry]) -> list[AuditRow]
             operation=entry.operation_id,
             old=entry.old,
             new=entry.new,
+            operation_state=states.get(entry.operation_id, ""),
         )
         for entry in entries
     ]

@@ -108,7 +108,12 @@ def find_problem(result, expected=None):
     """Return what is wrong with the entries; one must have the `expected` action."""
     if CANARY in serializers.serialize("json", result.entries):
         return "an entry contains a secret"
-    done = [entry.action for entry in result.entries if entry.outcome == "succeeded"]
+    done = [
+        entry.action
+        for entry in result.entries
+        if entry.outcome
+        == ("started" if entry.action == "channel.test" else "succeeded")
+    ]
     if result.has_written and not done:
         return "it changed rows without an entry of success"
     if expected and expected not in done:
