@@ -12,7 +12,7 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters import queries
 from clusters.admin.form_errors import ActionForm, add_action_errors
-from clusters.core.errors import ConflictError, SpecError
+from clusters.core.errors import SpecError
 from clusters.core.etcd.releases import MINOR_RELEASES, known_version
 from clusters.core.provisioning.defaults import new_cluster_request
 from clusters.core.provisioning.fields import (
@@ -23,6 +23,7 @@ from clusters.core.provisioning.fields import (
 )
 from clusters.core.quantities import DAY, MINUTE
 from clusters.core.request import ClusterRequest, DiscoveryRequest
+from clusters.form_edits import EditForm
 from clusters.forms import (
     DurationField,
     entered_options,
@@ -214,10 +215,8 @@ def _host_status(host: queries.HostView) -> str:
     return ", ".join(host.versions) or host.reason or gettext("no etcd installed")
 
 
-class AutomationForm(ActionForm):
-    """Form for the automation settings, with the generation the user last saw."""
-
-    seen_generation = forms.IntegerField(label="", widget=forms.HiddenInput)
+class AutomationForm(EditForm, ActionForm):
+    """Form for the automation settings."""
 
     class Meta:
         """The only editable fields; all others are read-only."""
@@ -227,7 +226,6 @@ class AutomationForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.fields["seen_generation"].initial = self.instance.generation
         for name, unit in (("replace_after", MINUTE), ("free_space_days", DAY)):
             field = self.fields[name]
             self.fields[name] = DurationField(
@@ -237,8 +235,4 @@ class AutomationForm(ActionForm):
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
         add_action_errors(self, self.action_error)
-        if isinstance(self.action_error, ConflictError):
-            # The conflict is now shown, so saving again overwrites on purpose.
-            now = {"seen_generation": str(self.instance.generation)}
-            self.data = {**dict(self.data.items()), **now}
         return cleaned

@@ -28,13 +28,14 @@ from clusters.core.names import is_dns_label
 from clusters.core.network.engine_address import TLS_VARIABLES, engine_url, is_local_url
 from clusters.core.provisioning.validation import dns_label_message
 from clusters.core.spec import HostKind
+from clusters.form_edits import EditForm
 from clusters.models import Host, Member
 from clusters.queries.codes import translate_code
 from clusters.queries.hosts.usage import preview_host_removal
 from clusters.queries.texts import translate
 
 
-class HostForm(forms.ModelForm):
+class HostForm(EditForm, forms.ModelForm):
     """Form for a Docker host that uses the worker's own Docker configuration."""
 
     class Meta:

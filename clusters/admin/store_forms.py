@@ -22,6 +22,7 @@ from clusters.core.provisioning.fields import (
     with_field_defaults,
 )
 from clusters.core.request import StoreRequest
+from clusters.form_edits import EditForm
 from clusters.forms import request_fields
 from clusters.models import Store
 from clusters.queries.texts import translate
@@ -129,7 +130,7 @@ _MIXED = _(
 )
 
 
-class AnonymousAccessForm(ActionForm):
+class AnonymousAccessForm(EditForm, ActionForm):
     """Form for a store's only editable setting, anonymous access."""
 
     class Meta:

@@ -23,6 +23,7 @@ from clusters.actions.accounts.users import (
 )
 from clusters.admin.audit import AuditedAdmin
 from clusters.core.errors import ConflictError
+from clusters.form_edits import EditForm
 from clusters.models.roles import is_viewer, role_of
 from clusters.queries.accounts import ROLES
 from clusters.queries.login_methods import is_oidc_user
@@ -54,7 +55,7 @@ class NewUserForm(_ReleasedInputName, AdminUserCreationForm):
     is_viewer = _role_field()
 
 
-class UserForm(_ReleasedInputName, UserChangeForm):
+class UserForm(EditForm, _ReleasedInputName, UserChangeForm):
     """User form that rejects changes leaving nobody able to manage users."""
 
     is_viewer = _role_field()
@@ -78,6 +79,10 @@ class UserForm(_ReleasedInputName, UserChangeForm):
             require_other_superuser(self.instance)
         except ConflictError as error:
             self.add_error(field, translate(error.text))
+
+
+class GroupForm(EditForm, forms.ModelForm):
+    """A group's name and permissions."""
 
 
 admin.site.unregister(User)
@@ -108,6 +113,7 @@ class _AccessAdmin(AuditedAdmin):
 class PanelGroupAdmin(_AccessAdmin, GroupAdmin):
     """Django's group admin with plain select widgets."""
 
+    form = GroupForm
     filter_horizontal = ()
 
 
@@ -158,8 +164,10 @@ class PanelUserAdmin(_AccessAdmin, UserAdmin):
         if change and "is_active" in form.changed_data and not obj.is_active:
             note = build_disabling_note(obj.pk, obj.username)
             messages.warning(request, translate(note.text))
-        super().save_model(request, obj, form, change)
-        if "is_viewer" in form.cleaned_data:
+        # A login or another admin may have changed the row since it was read.
+        columns = {field.name for field in self.opts.concrete_fields}
+        obj.save(update_fields=columns & set(form.changed_data) if change else None)
+        if "is_viewer" in form.changed_data:
             set_viewer(obj, viewer=form.cleaned_data["is_viewer"])
 
     def get_deleted_objects(

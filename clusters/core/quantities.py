@@ -113,6 +113,15 @@ def duration_error(unit: int) -> Text:
     }[unit]
 
 
+def describe_missing_unit(text: str, symbol: str = "min") -> Text | None:
+    """Refuse a bare number other than zero, for a field whose label names no unit."""
+    number = unquote(normalize(text))
+    is_number = parse_integer(number) is not None or re.fullmatch(_NUMBER, number)
+    if not is_number or not float(number):
+        return None
+    return say("Give the time a unit, such as {example}.", example=f"{number} {symbol}")
+
+
 def parse_cpus(text: str) -> float | None:
     """Parse a CPU count in Docker (`0.5`) or Kubernetes (`500m`) notation."""
     text = unquote(normalize(text))

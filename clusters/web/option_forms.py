@@ -4,6 +4,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from django import forms
+from django.http import QueryDict
+from django.utils.translation import gettext as _
 
 from clusters.core.errors import Problem
 from clusters.core.etcd.option_input import format_option, option_value
@@ -12,6 +14,7 @@ from clusters.core.etcd.options import OPTIONS, OTHER_FIELD, OTHER_OPTIONS
 from clusters.core.hosts.container_settings import ContainerChanges
 from clusters.core.provisioning.fields import CONTAINER_FIELDS
 from clusters.core.reconfiguration.options import OptionChanges
+from clusters.form_edits import Edit, Stored, StoredLines
 from clusters.forms import (
     OPTION_FIELDS,
     option_fields,
@@ -80,7 +83,7 @@ class OptionsForm(BaseOptionsForm):
 
     def __init__(
         self,
-        submitted: Mapping[str, Any],
+        submitted: QueryDict,
         options: Mapping[str, Value],
         container: Mapping[str, Any],
     ) -> None:
@@ -90,14 +93,20 @@ class OptionsForm(BaseOptionsForm):
         initial |= {
             name: format_field_value(value) for name, value in container.items()
         }
-        self.current = {f"{PREFIX}{name}": "" for name in OPTION_FIELDS} | initial
-        super().__init__(
-            _merge_edits(submitted, self.current) if self.is_asked else initial
-        )
+        super().__init__(initial)
         rows = {
             name: row for name, row in CONTAINER_FIELDS.items() if name in container
         }
         self.fields.update(request_fields(rows))
+        stored = {
+            name: (StoredLines if name in {OTHER_FIELD, "labels"} else Stored)(
+                field.label, initial.get(name, ""), words={"": _("default")}
+            )
+            for name, field in self.fields.items()
+        }
+        self.edit = Edit(submitted if self.is_asked else None, stored)
+        sent = self.edit.data
+        self.data = initial | {name: sent[name] for name in stored if name in sent}
         self.add_aria_attributes()
         self._now = options
         self._container = container
@@ -147,14 +156,15 @@ class SelectedOptionsForm(OptionsForm):
 
     def __init__(
         self,
-        submitted: Mapping[str, Any],
+        submitted: QueryDict,
         options: Mapping[str, Value],
         names: Iterable[str],
         proposed: OptionChanges,
     ) -> None:
         self._names = tuple(names)
         if not any(key.startswith(PREFIX) for key in submitted):
-            submitted = {f"{PREFIX}{n}": str(v or "") for n, v in proposed.items()}
+            submitted = QueryDict(mutable=True)
+            submitted.update({PREFIX + n: str(v or "") for n, v in proposed.items()})
         super().__init__(submitted, options, {})
         self.is_asked = True
 
@@ -173,18 +183,3 @@ def format_field_value(value: Any) -> str:
     if isinstance(value, Mapping):
         return "\n".join(f"{name}={text}" for name, text in value.items())
     return str(value)
-
-
-def _merge_edits(
-    submitted: Mapping[str, Any], current: Mapping[str, str]
-) -> dict[str, str]:
-    """Return the submitted values, with current ones in fields left unedited.
-
-    Otherwise an open form would revert what another user has changed meanwhile.
-    """
-    values = dict(current)
-    for name in current.keys() & submitted.keys():
-        initial = submitted.get(f"initial-{name}")
-        if initial is None or initial.splitlines() != submitted[name].splitlines():
-            values[name] = submitted[name]
-    return values

@@ -19,6 +19,7 @@ from clusters.core.errors import (
     PanelError,
     SpecError,
 )
+from clusters.form_edits import Edit
 from clusters.models.guards.external_rules import require_managed
 from clusters.models.operation import Via
 from clusters.queries.texts import showing_details, translate
@@ -26,10 +27,11 @@ from clusters.queries.texts import showing_details, translate
 type View[**Params] = Callable[Concatenate[HttpRequest, Params], HttpResponse]
 
 INVALID = 422
+CONFLICT = 409
 _STATUS: tuple[tuple[type[PanelError], int], ...] = (
     (NotFoundError, 404),
-    (ConflictError, 409),
-    (IdempotencyError, 409),
+    (ConflictError, CONFLICT),
+    (IdempotencyError, CONFLICT),
     (SpecError, INVALID),
     (LimitError, 429),
 )
@@ -103,6 +105,11 @@ def error_context(error: PanelError) -> dict[str, object]:
 
 def error_status(error: PanelError) -> int:
     return next((s for kind, s in _STATUS if isinstance(error, kind)), _FORBIDDEN)
+
+
+def refusal_status(edit: Edit) -> int:
+    """Return the status of an edit form that was submitted and not saved."""
+    return CONFLICT if edit.conflicts else INVALID
 
 
 def get_actor(request: HttpRequest, key: str = "") -> Actor:

@@ -2,10 +2,9 @@
 
 import pytest
 
-from clusters import actions
 from clusters.core.text import say
 from clusters.models import Cluster, Observation
-from tests.admin.conftest import COMMAND_ACTOR, LIST, change_url
+from tests.admin.conftest import LIST, change_url
 
 
 def test_definition_fields_are_read_only(root, idle):
@@ -31,39 +30,17 @@ def test_page_shows_members_and_their_status(root, idle):
 
 def test_posted_read_only_fields_are_ignored(root, idle):
     cluster = idle()
-    root.post(change_url(cluster), seen_generation=1, size=5, version="3.6.17")
+    root.post(change_url(cluster), size=5, version="3.6.17")
     cluster.refresh_from_db()
     assert (cluster.size, cluster.version, cluster.generation) == (3, "3.7.4", 1)
 
 
 def test_pausing_repair_goes_through_the_actions_layer(root, idle):
     cluster = idle()
-    page = root.post(change_url(cluster), seen_generation=1, hands_off="on")
+    page = root.post(change_url(cluster), hands_off="on")
     assert page.redirect_url == LIST
     cluster.refresh_from_db()
     assert (cluster.hands_off, cluster.generation) == (True, 2)
-
-
-def test_stale_form_is_rejected_with_the_difference(root, idle):
-    cluster = idle()
-    actions.set_repair_paused(COMMAND_ACTOR, "a", hands_off=True)
-    page = root.post(change_url(cluster), seen_generation=1)
-    assert page.status == 200
-    assert "changed since this form was opened" in page.non_field_error
-    assert "generation: 2 (on your form: 1)." in page.non_field_error
-    assert "automatic repair paused: yes." in page.non_field_error
-    cluster.refresh_from_db()
-    assert cluster.hands_off
-
-
-def test_resubmitting_after_the_stale_form_error_saves(root, idle):
-    cluster = idle()
-    actions.set_repair_paused(COMMAND_ACTOR, "a", hands_off=True)
-    page = root.post(change_url(cluster), seen_generation=1)
-    generation = page.value_of("seen_generation")
-    assert root.post(change_url(cluster), seen_generation=generation).redirect_url
-    cluster.refresh_from_db()
-    assert not cluster.hands_off
 
 
 @pytest.mark.parametrize(

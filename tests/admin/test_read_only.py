@@ -99,7 +99,7 @@ def test_view_permission_does_not_allow_cluster_changes(staff, rows):
     assert page.status == 200
     assert 'type="submit"' not in page.html.split('id="cluster_form"')[1]
     path = url(Cluster, "change", cluster.pk)
-    assert sam.post(path, hands_off="on", seen_generation=1).status == 403
+    assert sam.post(path, hands_off="on").status == 403
     assert sam.get(url(Cluster, "add")).status == 403
     assert sam.get(url(Cluster, "delete", cluster.pk)).status == 403
     assert 'name="action"' not in sam.get(url(Cluster, "changelist")).html

@@ -218,7 +218,7 @@ def test_forms_write_nothing_when_actions_are_blocked(root, rows, blocked_action
         root.post(reverse(f"{name}_add"), key="k", member_url=EXTERNAL_URL, **fields)
         for row in model.objects.all():
             args = [quote(row.pk)]
-            sent = {**fields, "hands_off": "on", "seen_generation": 1, "post": "yes"}
+            sent = {**fields, "hands_off": "on", "post": "yes"}
             sent["anonymous"] = "on"
             root.post(reverse(f"{name}_change", args=args), **sent)
             answers = {f"confirm_{row.pk}": str(row), f"generation_{row.pk}": 1}

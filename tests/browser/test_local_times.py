@@ -104,6 +104,7 @@ def test_a_silence_ends_at_a_local_time(tab_with):
 
     expect(page.get_by_text(f"ends at {day} 18:00 UTC+8.")).to_be_visible()
     assert Silence.objects.get().ends_at.hour == 10
+    expect(page.locator("#silences time").last).to_have_text(f"{day} 18:00 UTC+8")
 
 
 def test_the_log_of_an_operation_is_local(tab_with, docker):

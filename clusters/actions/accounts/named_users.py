@@ -53,7 +53,9 @@ def add_user(actor: Actor, name: str, role: str = DEFAULT_ROLE) -> UserDetails:
 def update_user(actor: Actor, name: str, change: UserChange) -> UserDetails:
     """Apply a change; ConflictError if no admin would be left."""
     with transaction.atomic():
-        row = _find_user(name)
+        user_id = _find_user(name).id
+        users.lock_user(user_id)
+        row = user_row(user_id)
         if change.is_active and row.is_suspended:
             raise mapped_access_error(row.name)
         request = users.UserRequest(

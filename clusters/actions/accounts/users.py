@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from django.contrib.auth.models import User
 from django.core.exceptions import ValidationError
 from django.db import IntegrityError, transaction
+from django.db.models import Q
 
 from clusters.actions.accounts.local_accounts import apply_mapped_access
 from clusters.actions.accounts.password_links import replace_password_link
@@ -81,12 +82,18 @@ def password_link(actor: Actor, user_id: int) -> tuple[str, str]:
     return replace_password_link(actor, _find_user(user_id))
 
 
+def lock_user(user_id: int) -> None:
+    """Lock the user, and in one order with them the rows of the check for an admin."""
+    rows = User.objects.filter(Q(pk=user_id) | Q(is_superuser=True))
+    list(rows.select_for_update(no_key=True).order_by("pk"))
+
+
 def require_other_superuser(user: User) -> None:
     """Raise ConflictError if no other superuser could log in."""
     if not user.is_superuser or not user.is_active:
         return
     # Lock, so that two superusers cannot remove each other concurrently.
-    list(User.objects.select_for_update().filter(is_superuser=True))
+    list(User.objects.select_for_update().filter(is_superuser=True).order_by("pk"))
     if not get_active_superuser_ids() - {user.pk}:
         raise ConflictError(
             say("{name} is the last admin who can log in.", name=user.username),

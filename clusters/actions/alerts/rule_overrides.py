@@ -9,14 +9,20 @@ from clusters.models import AlertRuleOverride
 
 @atomic_action("alert_rule.change", Policy.CHANGE_PANEL, subjects.alert_rule)
 def change_alert_rule(
-    actor: Actor, name: str, *, enabled: bool | None = None, **settings: Setting
+    actor: Actor,
+    name: str,
+    *,
+    enabled: bool | None = None,
+    needs_units: bool = False,
+    **settings: Setting,
 ) -> None:
     """Turn a rule on or off, and set `threshold`, `hold_seconds` or `repeat_seconds`.
 
-    A setting that is None returns to its default; one that is left out stays.
+    A setting that is None returns to its default; one that is left out stays. With
+    `needs_units`, a time must not be a bare number.
     """
     rule = find_rule(name)
-    values = parse_settings(rule, settings)
+    values = parse_settings(rule, settings, needs_units=needs_units)
     if enabled is not None:
         values["is_enabled"] = enabled
     if values:

@@ -1,7 +1,7 @@
 """Parse and validate the settings that users give a rule."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from clusters.core.alerts.rules import RULES, Rule, RuleName, Threshold, Unit
 from clusters.core.errors import NotFoundError, Problem, SpecError
@@ -11,6 +11,7 @@ from clusters.core.quantities import (
     MILLISECOND,
     MINUTE,
     SECOND,
+    describe_missing_unit,
     normalize,
     parse_duration,
 )
@@ -46,7 +47,9 @@ def find_rule(name: str) -> Rule:
     return RULES[RuleName(key)]
 
 
-def parse_settings(rule: Rule, given: Mapping[str, Setting]) -> dict[str, float | None]:
+def parse_settings(
+    rule: Rule, given: Mapping[str, Setting], *, needs_units: bool = False
+) -> dict[str, float | None]:
     """Convert a threshold, hold time and repeat interval to numbers in their units.
 
     A value that equals the default becomes None. Raises SpecError.
@@ -55,6 +58,8 @@ def parse_settings(rule: Rule, given: Mapping[str, Setting]) -> dict[str, float 
         field: None if value is None else _parse(rule, field, value)
         for field, value in given.items()
     }
+    if needs_units:
+        parsed |= {problem.field: problem for problem in _missing_units(rule, given)}
     if problems := [each for each in parsed.values() if isinstance(each, Problem)]:
         raise SpecError(problems)
     return {name: v for name, v in parsed.items() if not isinstance(v, Problem)}
@@ -77,6 +82,20 @@ def format_seconds(seconds: int) -> str:
 
 def format_threshold(value: float, unit: Unit) -> str:
     return f"{value:.10g}{_SYMBOLS[unit]}"
+
+
+def _missing_units(rule: Rule, given: Mapping[str, Setting]) -> Iterator[Problem]:
+    unit = rule.threshold.unit if rule.threshold else Unit.COUNT
+    for field, value in given.items():
+        if field != "threshold":
+            code, hint = "invalid_duration", describe_missing_unit(str(value))
+        elif unit in _TIME_UNITS:
+            code = "invalid_threshold"
+            hint = describe_missing_unit(str(value), _SYMBOLS[unit].strip())
+        else:
+            continue
+        if hint:
+            yield Problem(field=field, code=code, text=hint)
 
 
 def _parse(rule: Rule, field: str, value: float | str) -> float | Problem | None:

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 
 from clusters.core.errors import Problem, advisory_problem, warning_problem
-from clusters.core.text import Text, say
+from clusters.core.text import Text, say, say_count
 
 _FIELD = "options.auto_compaction_retention"
 _NUMBER = re.compile(r"[0-9]{1,18}")
@@ -88,6 +88,16 @@ def auto_compacts(options: Mapping[str, object]) -> bool:
     """Return whether auto-compaction is on; a retention of zero disables it."""
     value = options.get("auto_compaction_retention", "0")
     return bool(int(str(value)) if _is_number(value) else _seconds(value))
+
+
+def describe_retention(options: Mapping[str, object]) -> Text:
+    """Return the retention with its unit, which for a bare number is the mode's."""
+    value = str(options.get("auto_compaction_retention", "0"))
+    if not _is_number(value) or not int(value):
+        return say("{value}", value=value)
+    if options.get("auto_compaction_mode") == "revision":
+        return say_count(int(value), "{count} revision", "{count} revisions")
+    return say_count(int(value), "{count} hour", "{count} hours")
 
 
 def kept_seconds(options: Mapping[str, object], writes_per_second: float) -> float:

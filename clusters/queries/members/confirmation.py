@@ -8,6 +8,8 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
+from clusters.core.etcd.auto_compaction import describe_retention
+from clusters.core.etcd.default_options import RETENTION
 from clusters.core.etcd.option_input import format_option
 from clusters.core.etcd.options import ALL_OPTIONS
 from clusters.core.members.fault_tolerance import FaultTolerance
@@ -64,6 +66,8 @@ def plan_fingerprint(
 def _option(options: Mapping[str, Any], name: str) -> str:
     if name not in options:
         return ""
+    if name == RETENTION:
+        return translate(describe_retention(options))
     text, unit = format_option(name, options[name]), ALL_OPTIONS[name].unit
     return f"{text} {unit}" if unit in {"ms", "s"} else text
 

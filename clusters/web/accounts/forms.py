@@ -6,6 +6,7 @@ from django import forms
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.errors import SpecError
+from clusters.form_edits import EditForm
 from clusters.models.roles import UserRole
 from clusters.queries.accounts import ROLES
 from clusters.queries.texts import translate
@@ -21,7 +22,7 @@ class ActionForm(forms.Form):
             self.add_error(field, translate(problem.text))
 
 
-class UserForm(ActionForm):
+class UserForm(EditForm, ActionForm):
     """A user's settings; field names match those in the action's problems."""
 
     name = forms.CharField(

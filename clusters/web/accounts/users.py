@@ -12,6 +12,7 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions
+from clusters.actions.accounts.named_users import UserChange, update_user
 from clusters.actions.accounts.users import UserRequest
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.core.errors import ConflictError, SpecError
@@ -33,6 +34,7 @@ from clusters.web.responses import (
     error_status,
     get_actor,
     handle_panel_errors,
+    refusal_status,
     requires,
 )
 
@@ -57,7 +59,8 @@ def create(request: HttpRequest) -> HttpResponse:
     form = UserForm(request.POST or None)
     if request.method == "POST" and form.is_valid():
         try:
-            created = actions.create_user(get_actor(request), _user_request(form))
+            wanted = UserRequest(**form.cleaned_data)
+            created = actions.create_user(get_actor(request), wanted)
             if not created.is_active:
                 return redirect("users")
             return _render_password_link(request, created.pk)
@@ -77,11 +80,10 @@ def user(request: HttpRequest, user_id: int) -> HttpResponse:
     conflict, status = None, 200
     if request.method == "POST" and form.is_valid():
         try:
+            change = UserChange(**form.changed_values)
             with collect_advisory() as notes:
-                changed = actions.change_user(
-                    get_actor(request), user_id, _user_request(form)
-                )
-            message = _("Saved {name}.").replace("{name}", changed.username)
+                changed = update_user(get_actor(request), found.name, change)
+            message = _("Saved {name}.").replace("{name}", changed.name)
             messages.success(request, message)
             flash_advisory(request, notes)
             return redirect("users")
@@ -96,7 +98,8 @@ def user(request: HttpRequest, user_id: int) -> HttpResponse:
         "methods": login_methods(user_id),
         "tokens": api_tokens(user_id),
     }
-    status = INVALID if form.errors else status
+    if form.errors or form.edit.conflicts:
+        status = refusal_status(form.edit)
     return render(request, "users/detail.html", context, status=status)
 
 
@@ -129,10 +132,6 @@ def delete(request: HttpRequest, user_id: int) -> HttpResponse:
     context = {"found": found, "form": form, "conflict": conflict}
     context["others_tokens"] = translate(describe_others_tokens(user_id))
     return render(request, "users/delete.html", context, status=status)
-
-
-def _user_request(form: UserForm) -> UserRequest:
-    return UserRequest(**form.cleaned_data)
 
 
 def _render_password_link(request: HttpRequest, user_id: int) -> HttpResponse:

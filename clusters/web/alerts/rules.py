@@ -12,10 +12,16 @@ from django.views.decorators.http import (
 
 from clusters import actions
 from clusters.core.errors import SpecError
+from clusters.form_edits import Edit, Stored, StoredFlag
 from clusters.queries.alerts.rule_rows import alert_rule_list, alert_rule_row
 from clusters.queries.texts import translate
 from clusters.web.parameters import text_param
-from clusters.web.responses import INVALID, get_actor, handle_panel_errors, requires
+from clusters.web.responses import (
+    get_actor,
+    handle_panel_errors,
+    refusal_status,
+    requires,
+)
 
 
 @require_safe
@@ -33,14 +39,29 @@ def edit(request: HttpRequest, rule: str) -> HttpResponse:
         "hold_seconds": row.hold_text,
         "repeat_seconds": row.repeat_text,
     }
-    enabled, errors = row.enabled, {}
+    form = Edit(
+        request.POST,
+        {
+            "enabled": StoredFlag(_("Raise alerts for this rule"), row.enabled),
+            "threshold": Stored(_("Threshold"), row.threshold_text),
+            "hold_seconds": Stored(_("Hold time"), row.hold_text),
+            "repeat_seconds": Stored(_("Repeat interval"), row.repeat_text),
+        },
+    )
+    enabled, errors, status = row.enabled, {}, 200
     if request.method == "POST":
-        enabled = "enabled" in request.POST
-        values = {field: text_param(request.POST, field) for field in values}
-        settings = {field: value or None for field, value in values.items()}
+        enabled, status = "enabled" in form.data, refusal_status(form)
+        values = {field: text_param(form.data, field) for field in values}
+    if request.method == "POST" and not form.conflicts:
         try:
             actions.change_alert_rule(
-                get_actor(request), rule, enabled=enabled, **settings
+                get_actor(request),
+                rule,
+                enabled=enabled if "enabled" in form.changed else None,
+                needs_units=True,
+                **{
+                    f: value or None for f, value in values.items() if f in form.changed
+                },
             )
         except SpecError as error:
             errors = {each.field: translate(each.text) for each in error.problems}
@@ -48,9 +69,7 @@ def edit(request: HttpRequest, rule: str) -> HttpResponse:
             messages.success(request, _("Saved the rule “%s”.") % row.title)
             return redirect("alert_rules")
     context = {"rule": row, "enabled": enabled, "values": values, "errors": errors}
-    return render(
-        request, "alerts/rule.html", context, status=INVALID if errors else 200
-    )
+    return render(request, "alerts/rule.html", context | {"edit": form}, status=status)
 
 
 @require_POST

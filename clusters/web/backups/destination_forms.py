@@ -20,6 +20,7 @@ from clusters.core.backups.destinations import (
 )
 from clusters.core.errors import PanelError, Problem
 from clusters.core.text import say
+from clusters.form_edits import EditForm
 from clusters.forms import request_fields
 from clusters.live_reads import errors as live_read_errors
 from clusters.queries.texts import translate
@@ -212,8 +213,11 @@ class DestinationForm(_CredentialsForm):
         return build_destination_request(values | {"encryption": self.encrypts})
 
 
-class AccessKeyForm(_CredentialsForm):
+class AccessKeyForm(EditForm, _CredentialsForm):
     """New credentials for a bucket."""
+
+    # Saving replaces the credentials of either kind.
+    strict_fields = ("machine_identity",)
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)

@@ -1,6 +1,7 @@
 """Pages to list, add, change and remove backup destinations."""
 
 from collections.abc import Callable
+from functools import partial
 from http import HTTPStatus
 from uuid import UUID
 
@@ -109,20 +110,22 @@ def _render_form(
 def change_key(request: HttpRequest, name: str) -> HttpResponse:
     """Replace a bucket's credentials."""
     destination = queries.destination_row(name)
-    context = {"destination": destination}
-    if request.method != "POST":
-        form = AccessKeyForm(initial={"machine_identity": destination.machine_identity})
-        return render(request, "destinations/key.html", {**context, "form": form})
-    form = AccessKeyForm(request.POST)
-    form.is_valid()
+    form = AccessKeyForm(
+        request.POST if request.method == "POST" else None,
+        initial={"machine_identity": destination.machine_identity},
+    )
+    context = {"destination": destination, "form": form}
+    show = partial(render, request, "destinations/key.html", context)
+    if not form.is_bound:
+        return show()
+    form.full_clean()
+    if form.edit.conflicts:
+        return show(status=HTTPStatus.CONFLICT)
     try:
         actions.change_key(get_actor(request), name, **form.get_values())
     except SpecError as error:
         form.add_problems(error.problems)
-        status = error_status(error)
-        return render(
-            request, "destinations/key.html", {**context, "form": form}, status=status
-        )
+        return show(status=error_status(error))
     messages.success(request, _("Credentials saved. Checking the destination now."))
     return redirect("places")
 

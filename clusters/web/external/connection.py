@@ -18,12 +18,14 @@ from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecE
 from clusters.core.external.pasted_command import parse_pasted_command
 from clusters.core.external.request import ConnectionChange, ConnectRequest
 from clusters.core.text import say
+from clusters.form_edits import Edit
 from clusters.queries.external.connection_choices import (
     connection_generation,
     require_connection,
 )
 from clusters.queries.external.preview import ConnectionPreview
 from clusters.queries.migration.views import find_migration
+from clusters.web.external.connection_fields import describe_stored
 from clusters.web.external.connection_pages import ConnectionPage
 from clusters.web.external.draft import Draft, read_draft
 from clusters.web.parameters import text_param
@@ -39,7 +41,7 @@ def connect(request: HttpRequest) -> HttpResponse:
     actor = get_actor(request, key=text_param(request.POST, "idempotency_key"))
     if request.method != "POST":
         return ConnectionPage(request, Draft()).render_form()
-    draft = read_draft(request)
+    draft = read_draft(request, request.POST)
 
     def examine() -> ConnectionPreview:
         if not draft.name:
@@ -62,6 +64,7 @@ def change(request: HttpRequest, name: str) -> HttpResponse:
     """Show the stored settings, then what a worker finds with new ones, then save."""
     actor = get_actor(request)
     generation, stored = connection_generation(name), require_connection(name)
+    edit = Edit(request.POST, describe_stored(stored))
     if request.method != "POST":
         draft = Draft(
             name=name,
@@ -71,11 +74,15 @@ def change(request: HttpRequest, name: str) -> HttpResponse:
             server_name=stored.server_name,
             generation=generation,
         )
-        return ConnectionPage(request, draft, stored).render_form()
-    page = ConnectionPage(request, read_draft(request, stored.user), stored)
+        return ConnectionPage(request, draft, stored, edit).render_form()
+    draft = read_draft(request, edit.data, stored.user)
+    page = ConnectionPage(request, draft, stored, edit)
     page.draft.name = name
-    # After a conflict has been shown, the next attempt goes through.
+    # Credentials go only to endpoints that the user has seen, so any change is shown
+    # first. The next attempt goes through.
     shown, page.draft.generation = page.draft.generation, generation
+    if edit.conflicts:
+        return page.render_form(draft.problems)
     apply = partial(actions.change_connection, actor, name, generation=shown)
 
     def save() -> HttpResponse:

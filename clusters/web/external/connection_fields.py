@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from django.utils.translation import gettext as _
 
 from clusters.core.errors import Problem
+from clusters.core.external.metrics_urls import format_metrics_urls
+from clusters.form_edits import Stored, StoredLines, StoredWords
 from clusters.queries.external.details import ExternalView
 from clusters.queries.texts import translate
 from clusters.web.external.draft import Draft
@@ -50,6 +52,19 @@ def field_views(
             is_removed=name in kept and entered.get(name) == "",
         )
         for name, (label, help_text) in _labels().items()
+    }
+
+
+def describe_stored(stored: ExternalView) -> dict[str, Stored]:
+    """Return the fields that the form is filled from; none is a credential."""
+    labels = {name: label for name, (label, _help) in _labels().items()}
+    metrics_urls = "\n".join(format_metrics_urls(stored.metrics_urls))
+    return {
+        "endpoints": StoredWords(labels["endpoints"], "\n".join(stored.endpoints)),
+        "metrics_urls": StoredLines(labels["metrics_urls"], metrics_urls),
+    } | {
+        name: Stored(labels[name], getattr(stored, name))
+        for name in ("user", "via", "server_name")
     }
 
 

@@ -14,6 +14,7 @@ from django.utils.translation import gettext as _
 from clusters.core.errors import Problem
 from clusters.core.external.installers import INSTALLERS
 from clusters.core.external.metrics_urls import format_metrics_urls
+from clusters.form_edits import Edit
 from clusters.queries.external.connection_choices import tunnel_hosts
 from clusters.queries.external.details import ExternalView
 from clusters.queries.external.preview import ConnectionPreview
@@ -30,6 +31,7 @@ class ConnectionPage:
     request: HttpRequest
     draft: Draft
     stored: ExternalView | None = None
+    edit: Edit | None = None
 
     @property
     def is_admin(self) -> bool:
@@ -62,6 +64,8 @@ class ConnectionPage:
             "installers": INSTALLERS,
         }
         status = INVALID if errors else HTTPStatus.OK
+        if self.edit and self.edit.conflicts:
+            status = HTTPStatus.CONFLICT
         template = "external/connection_form.html"
         return render(self.request, template, context, status=status)
 
@@ -107,6 +111,7 @@ class ConnectionPage:
             "back_url": back_url,
             "draft": self.draft,
             "stored": self.stored,
+            "edit": self.edit,
             "endpoint_lines": "\n".join(self.draft.endpoints),
             "entered": encrypt_credentials(self.request, self.draft),
         }

@@ -9,7 +9,7 @@ import json
 from dataclasses import dataclass, field
 
 from cryptography.fernet import InvalidToken
-from django.http import HttpRequest
+from django.http import HttpRequest, QueryDict
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.core.compose.decoding import decode
@@ -61,12 +61,11 @@ class Draft:
 
 
 @sensitive_variables()
-def read_draft(request: HttpRequest, stored_user: str = "") -> Draft:
+def read_draft(request: HttpRequest, sent: QueryDict, stored_user: str = "") -> Draft:
     """Return the submitted values on top of the credentials from earlier steps.
 
     The user field takes NAME:PASSWORD, unless it is a name whose password is known.
     """
-    sent = request.POST
     added = sent.getlist("add_endpoint") if sent.get("intent") != "edit" else []
     endpoints = " ".join([sent.get("endpoints", ""), *added])[:_MAX_TEXT_LENGTH]
     draft = Draft(

@@ -18,6 +18,7 @@ from clusters.web.responses import (
     INVALID,
     error_context,
     get_actor,
+    refusal_status,
     requires,
 )
 
@@ -95,5 +96,6 @@ def _render_form(request: HttpRequest, template: str, form: HostForm) -> HttpRes
         "public_key": key,
         "authorize_command": authorize_key_command(key),
     }
-    status = INVALID if form.is_bound else HTTPStatus.OK
+    refused = refusal_status(form.edit) if isinstance(form, EditHostForm) else INVALID
+    status = refused if form.is_bound else HTTPStatus.OK
     return render(request, template, context, status=status)

@@ -10,9 +10,10 @@ from django.utils.translation import gettext_lazy as _
 from clusters.core.errors import Problem
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.addresses import Transport
-from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS, parse_kind
+from clusters.core.hosts.fields import HOST_FIELDS, parse_kind
 from clusters.core.hosts.settings import SSH_FIELDS, TLS_FIELDS, get_field_names
 from clusters.core.spec import HostKind
+from clusters.form_edits import EditForm
 from clusters.queries import HostPage, HostView
 from clusters.queries.texts import translate
 
@@ -120,12 +121,8 @@ class NewHostForm(HostForm):
         return {name: self.cleaned_data[name] for name in ("name", "kind", *names)}
 
 
-class EditHostForm(HostForm):
-    """A stored host. Only the fields that the user changed are submitted.
-
-    The form carries the values that it was opened with, because the host check may pin
-    a fingerprint in the meantime.
-    """
+class EditHostForm(EditForm, HostForm):
+    """A stored host, whose check may pin a fingerprint while the form is open."""
 
     use_panel_key = forms.BooleanField(
         label=_("Log in with the panel's key from now on"), required=False
@@ -137,28 +134,16 @@ class EditHostForm(HostForm):
         self.shown = _get_shown_fields(HostKind(host.kind))
 
     @property
-    def opened_with(self) -> dict[str, str]:
-        """Return the hidden inputs by name."""
-        return {
-            f"was-{name}": self.data.get(f"was-{name}", value)
-            for name, value in self.host.settings.items()
-            if name in self.shown
-        }
-
-    @property
     def can_use_panel_key(self) -> bool:
         is_ssh = Transport.of(self.host.address) == Transport.SSH
         return is_ssh and self.host.authentication != Authentication.PANEL_KEY
 
     @property
     def values(self) -> dict[str, str]:
-        before = self.opened_with
         values = {
-            name: self.cleaned_data[name]
-            for name in self.shown
-            if name in self.data
-            and self.cleaned_data[name]
-            != ("" if name in SECRET_FIELDS else before[f"was-{name}"])
+            name: value
+            for name, value in self.changed_values.items()
+            if name in self.shown and name in self.data
         }
         if self.cleaned_data["use_panel_key"]:
             values["private_key"] = ""

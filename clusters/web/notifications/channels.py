@@ -29,10 +29,10 @@ from clusters.queries.notifications.heartbeat import heartbeat_row
 from clusters.queries.notifications.wording import absolute_link
 from clusters.web.notifications.forms import ChannelForm
 from clusters.web.responses import (
-    INVALID,
     get_actor,
     handle_panel_errors,
     is_partial_request,
+    refusal_status,
     requires,
 )
 from clusters.web.single_submission import single_submission
@@ -70,7 +70,8 @@ def detail(request: HttpRequest, channel_id: UUID) -> HttpResponse:
 def add(request: HttpRequest) -> HttpResponse:
     actor = get_actor(request)
     if request.method == "POST":
-        return _submit(request, partial(actions.add_channel, actor))
+        save = partial(actions.add_channel, actor)
+        return _submit(request, ChannelForm(request.POST), save)
     form = ChannelForm(initial={"language": get_language(), "enabled": True})
     return render(request, "channels/form.html", {"form": form})
 
@@ -81,27 +82,31 @@ def add(request: HttpRequest) -> HttpResponse:
 def edit(request: HttpRequest, channel_id: UUID) -> HttpResponse:
     actor = get_actor(request)
     channel = channel_row(channel_id)
-    if request.method == "POST":
-        save = partial(actions.change_channel, actor, channel_id)
-        return _submit(request, save, channel)
     shown = ChannelForm.base_fields.keys() - {"url"}
-    form = ChannelForm(initial={name: getattr(channel, name) for name in shown})
+    form = ChannelForm(
+        request.POST if request.method == "POST" else None,
+        initial={name: getattr(channel, name) for name in shown},
+    )
+    if form.is_bound:
+        save = partial(actions.change_channel, actor, channel_id)
+        return _submit(request, form, save, channel)
     return render(request, "channels/form.html", {"form": form, "channel": channel})
 
 
 def _submit(
     request: HttpRequest,
+    form: ChannelForm,
     save: Callable[[ChannelRequest], SavedChannel],
     channel: ChannelRow | None = None,
 ) -> HttpResponse:
-    form = ChannelForm(request.POST)
     if form.is_valid():
         try:
             return _show_saved(request, save(form.to_request()))
         except SpecError as error:
             form.add_problems(error.problems)
     context = {"form": form, "channel": channel}
-    return render(request, "channels/form.html", context, status=INVALID)
+    status = refusal_status(form.edit)
+    return render(request, "channels/form.html", context, status=status)
 
 
 def _show_saved(request: HttpRequest, saved: SavedChannel) -> HttpResponse:

@@ -9,6 +9,7 @@ from clusters.actions.notifications.channels import ChannelRequest
 from clusters.core.errors import Problem
 from clusters.core.network.urls import MAX_URL_LENGTH
 from clusters.core.notifications.channel_settings import MAX_NAME_LENGTH
+from clusters.form_edits import EditForm
 from clusters.queries.texts import translate
 
 
@@ -20,7 +21,7 @@ class _ActionForm(forms.Form):
             self.add_error(problem.field, translate(problem.text))
 
 
-class ChannelForm(_ActionForm):
+class ChannelForm(EditForm, _ActionForm):
     """The settings of a channel. An empty URL keeps the current one."""
 
     name = forms.CharField(label=_("Name"), max_length=MAX_NAME_LENGTH, required=False)
@@ -47,8 +48,8 @@ class ChannelForm(_ActionForm):
     )
 
     def to_request(self) -> ChannelRequest:
-        values = self.cleaned_data
-        return ChannelRequest(**values | {"url": values["url"] or None})
+        values = self.changed_values if self.initial else self.cleaned_data
+        return ChannelRequest(**values | {"url": values.get("url") or None})
 
 
 class HeartbeatForm(_ActionForm):

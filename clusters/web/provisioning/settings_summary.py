@@ -5,9 +5,10 @@ from collections.abc import Iterable, Mapping
 from django.utils.translation import gettext, ngettext
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.etcd.auto_compaction import auto_compacts, describe_retention
 from clusters.core.etcd.default_options import COMPACTION
 from clusters.core.spec import BootstrapMode
+from clusters.queries.texts import translate
 from clusters.web.labels import LazyText
 from clusters.web.provisioning.discovery_fields import parse_mode
 from clusters.web.provisioning.forms import ClusterForm
@@ -42,7 +43,7 @@ def _compaction(form: ClusterForm) -> str:
     options = form.to_request().options
     if not auto_compacts(options):
         return gettext("no auto-compaction")
-    retention = str(options["auto_compaction_retention"])
+    retention = translate(describe_retention(options))
     return gettext("auto-compaction: {retention}").replace("{retention}", retention)
 
 

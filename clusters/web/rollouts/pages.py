@@ -14,9 +14,10 @@ from clusters.actions.rollouts import requests
 from clusters.core.compose.decoding import decode, normalize_text
 from clusters.core.errors import ConflictError, SpecError, field_error
 from clusters.core.etcd.releases import MINOR_RELEASES
-from clusters.core.quantities import SECOND, duration_error, parse_duration
+from clusters.core.quantities import SECOND, describe_missing_unit, parse_duration
 from clusters.core.rollouts.fields import MAX_FILE_BYTES
 from clusters.core.rollouts.file import too_large_error
+from clusters.core.text import say
 from clusters.queries.rollouts import views
 from clusters.queries.texts import translate
 from clusters.web.parameters import choice_param, clean_text, text_param
@@ -87,8 +88,10 @@ def upgrade(request: HttpRequest) -> HttpResponse:
     }
 
     def build() -> requests.UpgradeRequest:
-        if (seconds := parse_duration(observe, SECOND)) is None:
-            raise field_error("observe", "invalid", duration_error(SECOND))
+        seconds, hint = parse_duration(observe, SECOND), describe_missing_unit(observe)
+        if seconds is None or hint:
+            text = hint or say("Enter a duration such as 90s, 5m or 1h30m.")
+            raise field_error("observe", "invalid", text)
         return requests.UpgradeRequest(
             clusters=names,
             version=version,

@@ -24,7 +24,6 @@ OPTIONAL_VARIABLES = {
         "base.html: messages",
         "channels/form.html: channel.redacted_url",
         "clusters/_switcher.html: tab.key",
-        "clusters/change.html: options.current.items",
         "external/disconnect.html: notes",
         "hosts/_placement_fields.html: form.host.detected_address",
         "keys/base.html: failure.do",
@@ -58,3 +57,6 @@ EMPTY_LOOPS = {
 
 # Templates that no page renders.
 UNRENDERED_TEMPLATES = {}
+
+# Forms with inputs that need no `Edit`, by the name of their route.
+FORMS_WITHOUT_MERGE = {}
