@@ -114,10 +114,10 @@ def duration_error(unit: int) -> Text:
 
 
 def describe_missing_unit(text: str, symbol: str = "min") -> Text | None:
-    """Refuse a bare number other than zero, for a field whose label names no unit."""
+    """Refuse a bare number above zero, for a field whose label names no unit."""
     number = unquote(normalize(text))
     is_number = parse_integer(number) is not None or re.fullmatch(_NUMBER, number)
-    if not is_number or not float(number):
+    if not is_number or float(number) <= 0:
         return None
     return say("Give the time a unit, such as {example}.", example=f"{number} {symbol}")
 
