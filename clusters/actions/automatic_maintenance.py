@@ -17,7 +17,7 @@ from clusters.actions.policy import Policy, action
 from clusters.actions.refresh import refresh_observation
 from clusters.actions.submission import Actor, get_active_operation
 from clusters.core.errors import PanelError
-from clusters.core.maintenance import parse_min_size, parse_percent, parse_window
+from clusters.core.maintenance import parse_thresholds, parse_window
 from clusters.models import (
     AutoDefragmentation,
     Cluster,
@@ -102,19 +102,17 @@ def set_auto_defragmentation(
             record(actor, cluster=cluster, new={"enabled": False})
         return
     require_permitted(name, OperationKind.DEFRAGMENT)
-    rule = rows.first() or AutoDefragmentation(cluster=cluster)
-    rule.percent = rule.percent if percent is None else parse_percent(percent)
-    rule.min_bytes = parse_min_size(min_size) if min_size else rule.min_bytes
-    moves_thresholds = (percent is not None or bool(min_size)) and rows.exists()
-    if not rule.accepts_unknown_disk and (
+    values = parse_thresholds(percent, min_size)
+    moves_thresholds = bool(values) and rows.exists()
+    if not rows.filter(accepts_unknown_disk=True).exists() and (
         warnings := maintenance.disk_warnings(
             cluster.to_spec(), is_advisory=moves_thresholds
         )
     ):
         require_accepted(warnings, accept)
-        rule.accepts_unknown_disk = rule.DISK_UNKNOWN in accept
+        values["accepts_unknown_disk"] = AutoDefragmentation.DISK_UNKNOWN in accept
     with transaction.atomic():
-        rule.save()
+        rule, _ = rows.update_or_create(values, cluster=cluster)
         new = {"enabled": True, "percent": rule.percent, "min_bytes": rule.min_bytes}
         record(actor, cluster=cluster, new=new)
 

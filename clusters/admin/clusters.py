@@ -184,11 +184,8 @@ class ClusterAdmin(ActionModelAdmin):
             return _CREATE_FIELDSETS
         if not obj.is_managed:
             return ((_("Configuration"), {"fields": _EXTERNAL_FIELDS}),)
-        may_change = self.has_change_permission(request, obj)
-        hidden = ("seen_generation",) if may_change else ()
-        editable = (*_AUTOMATION_FIELDS, *hidden)
         return (
-            (None, {"fields": (*editable,)}),
+            (None, {"fields": _AUTOMATION_FIELDS}),
             (_("Configuration"), {"fields": _DEFINITION_FIELDS}),
         )
 
@@ -254,7 +251,7 @@ class ClusterAdmin(ActionModelAdmin):
                 get_actor(request),
                 obj.name,
                 {name: form.cleaned_data[name] for name in changed},
-                form.cleaned_data["seen_generation"],
+                obj.generation,
             )
 
     # Deletion

@@ -1,10 +1,11 @@
 """Parse maintenance windows and the thresholds of automatic defragmentation."""
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 
-from clusters.core.errors import field_error
+from clusters.core.errors import Problem, SpecError, field_error
 from clusters.core.quantities import normalize, parse_integer, parse_size
 from clusters.core.text import say
 
@@ -47,15 +48,24 @@ def parse_window(
     zones: Collection[str],
 ) -> Window:
     """Return the window, or raise SpecError. `zones` are the known zones' names."""
-    numbers = _parse_days(days)
-    opens, closes = _parse_time(start, "start"), _parse_time(end, "end")
+    problems: list[Problem] = []
+    with _collecting(problems):
+        numbers = _parse_days(days)
+    with _collecting(problems):
+        opens = _parse_time(start, "start")
+    with _collecting(problems):
+        closes = _parse_time(end, "end")
+    with _collecting(problems):
+        zone = _parse_zone(time_zone, zones)
+    if problems:
+        raise SpecError(problems)
     if opens == "24:00":  # the end of each given day
         numbers = {(number + 1) % len(DAYS) for number in numbers}
     return Window(
         days=tuple(DAYS[number] for number in sorted(numbers)),
         start=opens.replace("24:", "00:"),
         end=closes.replace("24:", "00:"),
-        time_zone=_parse_zone(time_zone, zones),
+        time_zone=zone,
     )
 
 
@@ -82,6 +92,21 @@ def describe_zone(zone: str) -> str:
     return f"{zone} ({_format_offset(-minutes)})" if minutes else zone
 
 
+def parse_thresholds(percent: int | str | None, min_size: str) -> dict[str, int]:
+    """Return those that are given, or raise SpecError with the problems of both."""
+    values: dict[str, int] = {}
+    problems: list[Problem] = []
+    if percent is not None:
+        with _collecting(problems):
+            values["percent"] = parse_percent(percent)
+    if min_size:
+        with _collecting(problems):
+            values["min_bytes"] = parse_min_size(min_size)
+    if problems:
+        raise SpecError(problems)
+    return values
+
+
 def parse_percent(value: int | str) -> int:
     """Return the unused share at which to defragment, or raise SpecError."""
     percent = parse_integer(normalize(str(value)).removesuffix("%"))
@@ -97,6 +122,14 @@ def parse_min_size(text: str) -> int:
     if size is None or size > _MAX_BYTES:
         raise field_error("min_size", "invalid", say("Use a size such as 100MB."))
     return size
+
+
+@contextmanager
+def _collecting(problems: list[Problem]) -> Iterator[None]:
+    try:
+        yield
+    except SpecError as error:
+        problems += error.problems
 
 
 def _parse_days(texts: Sequence[str]) -> set[int]:

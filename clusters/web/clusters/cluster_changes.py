@@ -26,7 +26,9 @@ from clusters.core.errors import (
     SpecError,
 )
 from clusters.core.text import say
+from clusters.form_edits import Edit, Stored
 from clusters.models.guards.protection import describe_protection, require_unprotected
+from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.credentials import cluster_credentials
 from clusters.queries.external.connection_choices import cluster_connection
 from clusters.queries.migration.views import find_migration, uncopied_write_warnings
@@ -63,7 +65,17 @@ def set_repair_paused(request: HttpRequest, name: str) -> HttpResponse:
 @handle_panel_errors
 def replace_after(request: HttpRequest, name: str) -> HttpResponse:
     """Set the minutes after which lost members are replaced automatically."""
-    minutes = parse_number(request.POST.get("minutes", "")) or None
+    label, now = (
+        _("Minutes until lost members are replaced"),
+        find_cluster(name).replace_after,
+    )
+    edit = Edit(
+        request.POST, {"minutes": Stored(label, now, words={"": _("manually")})}
+    )
+    if edit.conflicts:
+        messages.warning(request, edit.refusal)
+        return _back_to_tab(request, name)
+    minutes = parse_number(edit.data.get("minutes", "")) or None
     generation = parse_number(request.POST.get("generation", "")) or None
     changes = {"replace_after": minutes}
     actions.change_cluster(get_actor(request), name, changes, generation)
@@ -82,7 +94,12 @@ def replace_after(request: HttpRequest, name: str) -> HttpResponse:
 @handle_panel_errors
 def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
     """Set the interval in days at which database space is freed automatically."""
-    days = parse_number(request.POST.get("days", "")) or None
+    label, now = _("Days between compactions"), find_cluster(name).free_space_days
+    edit = Edit(request.POST, {"days": Stored(label, now, words={"": _("manually")})})
+    if edit.conflicts:
+        messages.warning(request, edit.refusal)
+        return _back_to_tab(request, name)
+    days = parse_number(edit.data.get("days", "")) or None
     generation = parse_number(request.POST.get("generation", "")) or None
     actions.change_cluster(
         get_actor(request), name, {"free_space_days": days}, generation

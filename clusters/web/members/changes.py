@@ -36,6 +36,7 @@ from clusters.web.option_forms import OptionsForm, SelectedOptionsForm
 from clusters.web.parameters import clean_text, parse_number, text_param
 from clusters.web.refusals import warnings_context
 from clusters.web.responses import (
+    CONFLICT,
     INVALID,
     error_context,
     error_status,
@@ -137,6 +138,8 @@ def _submit(
     request: HttpRequest, call: ActionCall, options: OptionsForm | None
 ) -> HttpResponse:
     show = partial(_render_change, request, call, options)
+    if options and options.edit.conflicts:
+        return show(status=CONFLICT)
     if options and not options.is_valid():
         return show(status=INVALID)
     try:
