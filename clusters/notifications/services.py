@@ -19,7 +19,7 @@ from clusters.core.notifications.message import (
     ServiceMessage,
     break_markup,
 )
-from clusters.core.text import join_sentences, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.notifications import incidents
 from clusters.notifications.apprise_urls import load_plugin
 from clusters.notifications.failures import (
@@ -42,6 +42,13 @@ _NOTHING_SENT = say(
     "Nothing was sent. Check the recipients and options in the channel's URL."
 )
 _TEST_IS_OPEN = say("The test's incident is still open: close it at the service.")
+_FEISHU_ADVICE = {
+    11232: say("The bot is being throttled. The channel's URL needs no change."),
+    19021: say(
+        "The bot requires a signature, which the panel cannot send. Turn off signature "
+        "verification in the bot's security settings."
+    ),
+}
 
 
 class _LoggedExceptions(logging.Handler):
@@ -119,10 +126,8 @@ class _Sender:
         exceptions.clear()
         reached, connected = _record_reached_recipients(plugin), len(self._connections)
         is_sent = _send(self._url, plugin, message)
-        if responses and (code := _error_code(responses[-1])):
-            return SendResult(
-                say("The service answered with error code {status}.", status=code)
-            )
+        if responses and (refusal := _find_refusal(plugin, responses[-1])):
+            return SendResult(refusal)
         if is_sent:
             has_traffic = responses or len(self._connections) > connected
             return SendResult() if has_traffic else SendResult(_NOTHING_SENT)
@@ -174,11 +179,20 @@ def _is_temporary(
     ) or not all(isinstance(e, smtplib.SMTPRecipientsRefused) for e in exceptions)
 
 
-def _error_code(response: Response) -> int:
-    """Return the error that DingTalk and WeCom send with HTTP 200; Apprise omits it."""
+def _find_refusal(plugin: NotifyBase, response: Response) -> Text:
+    """Return the error that some services send with HTTP 200; Apprise omits it.
+
+    DingTalk and WeCom name it `errcode`. Only in Feishu and Lark is `code` an error.
+    """
+    is_feishu = type(plugin).__name__ in {"NotifyFeishu", "NotifyLark"}
+    code = 0
     with suppress(ValueError, TypeError, KeyError):
-        return int(response.json()["errcode"])
-    return 0
+        code = int(response.json()["code" if is_feishu else "errcode"])
+    if not code:
+        return NOTHING
+    text = say("The service answered with error code {status}.", status=code)
+    advice = _FEISHU_ADVICE.get(code, NOTHING) if is_feishu else NOTHING
+    return join_sentences(text, advice)
 
 
 def _describe_failure(

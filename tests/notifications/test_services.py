@@ -98,7 +98,9 @@ def test_pagerduty_resolves_the_incident_that_it_opened(send):
     [
         (DINGTALK, b'{"errcode": 310000, "errmsg": "ab12"}', 200, "error code 310000"),
         (WECOM, b'{"errcode": 93000}', 200, "error code 93000"),
-        (FEISHU, b'{"code": 19021}', 200, "did not accept"),
+        (FEISHU, b'{"code": 19021}', 200, "code 19021. The bot requires a signature"),
+        (FEISHU, b'{"code": 9499}', 200, "error code 9499."),
+        ("lark://abcd-1234", b'{"code": 11232}', 200, "11232. The bot is being thr"),
         (f"{SLACK}?optional=yes&retry=3", b"no_service", 404, "HTTP 404"),
     ],
 )
@@ -107,6 +109,13 @@ def test_a_refusal_is_a_failure_even_with_http_200(send, url, answer, status, er
 
     assert error in str(result.error)
     assert len(bodies) == 1
+
+
+@pytest.mark.parametrize(("url", "code"), [(FEISHU, 0), ("json://example.org", 200)])
+def test_a_code_that_means_success_is_no_refusal(send, url, code):
+    result, _ = send(url, answer=b'{"code": %d}' % code)
+
+    assert not result.error
 
 
 def test_pagerduty_keeps_the_source_and_component_of_the_url(send):
