@@ -1,5 +1,6 @@
 """The settings of an OpenID Connect provider, and the claims that the panel reads."""
 
+import hashlib
 import ipaddress
 import re
 import unicodedata
@@ -9,6 +10,8 @@ from urllib.parse import urlsplit
 
 MAX_NAME_LENGTH = 130  # leaves room for a suffix within Django's 150 characters
 TOKEN_AUTH_METHODS = ("client_secret_basic", "client_secret_post")
+# A subject may have 255 characters, but allauth's column holds only this many.
+_MAX_STORED_SUBJECT, _DIGEST_PREFIX = 191, "long-subject-sha256:"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -33,7 +36,10 @@ class OidcSettings:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Identity:
-    """A user at the provider. Only `subject` identifies them; `name` is a proposal."""
+    """A user at the provider. Only `subject` identifies them; `name` is a proposal.
+
+    A long subject is replaced with its digest.
+    """
 
     subject: str
     name: str
@@ -42,15 +48,23 @@ class Identity:
 
 def read_identity(claims: Mapping[str, object], groups_claim: str) -> Identity:
     """Return the identity in verified claims, which include `sub`."""
-    subject = str(claims["sub"])
+    if not (subject := str(claims["sub"])):
+        raise ValueError("The subject is empty")
     names = (claims.get("preferred_username"), claims.get("email"), subject)
     name = next(each for each in names if isinstance(each, str) and each)
     name = unicodedata.normalize("NFKC", name)  # as Django stores user names
     return Identity(
-        subject=subject,
+        subject=_fit_subject(subject),
         name=re.sub(r"[^\w.@+-]", "_", name)[:MAX_NAME_LENGTH],
         groups=_read_groups(claims, groups_claim),
     )
+
+
+def _fit_subject(subject: str) -> str:
+    """A subject that looks like a digest gets one too, so that no two are equal."""
+    if len(subject) <= _MAX_STORED_SUBJECT and not subject.startswith(_DIGEST_PREFIX):
+        return subject
+    return _DIGEST_PREFIX + hashlib.sha256(subject.encode()).hexdigest()
 
 
 def has_group_overage(claims: Mapping[str, object], groups_claim: str) -> bool:

@@ -35,14 +35,10 @@ from clusters.core.oidc import (
 )
 from clusters.queries.login_methods import get_public_url
 from clusters.web.accounts import oidc_errors as errors
-from clusters.web.accounts.id_token import validate_id_token
+from clusters.web.accounts.id_token import validate_id_token, validate_userinfo
 
-_ENDPOINTS = (
-    "authorization_endpoint",
-    "token_endpoint",
-    "userinfo_endpoint",
-    "jwks_uri",
-)
+_ENDPOINTS = ("authorization_endpoint", "token_endpoint", "jwks_uri")
+_USERINFO = "userinfo_endpoint"  # optional
 # allauth reads the provider's JSON without checking its structure.
 _INVALID_RESPONSE = (
     *(OAuth2Error, jwt.PyJWTError, requests.RequestException, ImproperlyConfigured),
@@ -128,9 +124,13 @@ class _Adapter(OpenIDConnectOAuth2Adapter):  # type: ignore[misc]  # allauth is 
     @cached_property
     def openid_config(self) -> dict[str, Any]:
         config: dict[str, Any] = super().openid_config
+        if missing := [
+            name for name in ("issuer", *_ENDPOINTS) if not config.get(name)
+        ]:
+            raise OAuth2Error(f"The provider's configuration has no {missing[0]}")
         if config["issuer"].rstrip("/") != self.provider_id:
             raise OAuth2Error(f"The provider's issuer is {config['issuer']}")
-        for name in _ENDPOINTS:
+        for name in filter(config.get, (*_ENDPOINTS, _USERINFO)):
             if not is_secure_url(config[name]):
                 raise OAuth2Error(f"The provider's {name} does not use https")
         return config
@@ -154,14 +154,32 @@ class _Adapter(OpenIDConnectOAuth2Adapter):  # type: ignore[misc]  # allauth is 
                     )
             raise
 
-    def _decode_id_token(self, _app: SocialApp, id_token: str) -> dict[str, Any]:
-        config = self.openid_config
-        with get_adapter().get_requests_session() as session:
-            response = session.get(config["jwks_uri"])
-        response.raise_for_status()
-        keys = response.json().get("keys", [])
-        oidc = self._provider.oidc
-        return validate_id_token(id_token, oidc, issuer=config["issuer"], keys=keys)
+    def read_id_token(self, token: str) -> dict[str, Any]:
+        oidc, issuer = self._provider.oidc, self.openid_config["issuer"]
+        return validate_id_token(token, oidc, issuer=issuer, keys=self._keys)
+
+    def fetch_userinfo(self, access_token: str) -> dict[str, Any] | None:
+        """Return the claims, signed or not; None if the provider has no endpoint."""
+        if not (url := self.openid_config.get(_USERINFO)):
+            return None
+        response = _get(url, Authorization=f"Bearer {access_token}")
+        content_type = response.headers.get("Content-Type", "")
+        if content_type.partition(";")[0].strip().lower() != "application/jwt":
+            return dict(response.json())
+        oidc, issuer = self._provider.oidc, self.openid_config["issuer"]
+        token = response.content.decode().strip()
+        return validate_userinfo(token, oidc, issuer=issuer, keys=self._keys)
+
+    @cached_property
+    def _keys(self) -> list[dict[str, Any]]:
+        return list(_get(self.openid_config["jwks_uri"]).json().get("keys", []))
+
+
+def _get(url: str, **headers: str) -> requests.Response:
+    with get_adapter().get_requests_session() as session:
+        response: requests.Response = session.get(url, headers=headers)
+    response.raise_for_status()
+    return response
 
 
 def _fetch_claims(
@@ -172,15 +190,14 @@ def _fetch_claims(
     tokens = adapter.get_access_token_data(
         request, app, client, pkce_code_verifier=state["pkce_code_verifier"]
     )
-    # This fetches UserInfo and calls `_decode_id_token`.
-    login = adapter.complete_login(
-        request, app, adapter.parse_token(tokens), response=tokens
-    )
-    data = login.account.extra_data
-    id_token, userinfo = data["id_token"], data["userinfo"]
+    if not tokens.get("id_token"):
+        raise OAuth2Error("The provider sent no ID token")
+    id_token = adapter.read_id_token(tokens["id_token"])
     if id_token.get("nonce") != state["data"]:
         raise OAuth2Error("The ID token has another login's nonce")
-    if id_token["sub"] != userinfo["sub"]:
+    if (userinfo := adapter.fetch_userinfo(tokens["access_token"])) is None:
+        return id_token
+    if id_token["sub"] != userinfo.get("sub"):
         raise OAuth2Error("The ID token and the UserInfo response name different users")
     return {**id_token, **userinfo}
 

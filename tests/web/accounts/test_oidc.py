@@ -1,5 +1,6 @@
 """Login with OpenID Connect, against a real provider."""
 
+import json
 import socket
 import uuid
 from dataclasses import replace
@@ -8,6 +9,8 @@ from urllib.parse import urlsplit
 
 import jwt
 import pytest
+import requests
+from allauth.socialaccount.models import SocialAccount
 from allauth.socialaccount.providers.oauth2.client import OAuth2Client
 from cryptography.hazmat.primitives.asymmetric import ec
 from django.contrib.auth.models import User
@@ -25,7 +28,7 @@ from clusters.models.audit import AuditEntry
 from clusters.models.roles import role_of
 from clusters.web.accounts import oidc_client
 from etcdpanel import oidc_settings
-from tests.support.accounts.oidc import oidc_provider
+from tests.support.accounts.oidc import CLIENT_ID, CLIENT_SECRET, oidc_provider
 from tests.support.ports import free_port
 from tests.web.conftest import Visitor
 
@@ -338,3 +341,81 @@ def test_without_a_provider_there_is_no_button(settings):
     settings.PANEL_OIDC = None
     assert START not in Visitor().get("/accounts/login/").html
     assert Visitor().post(START).redirect_url == "/accounts/login/"
+
+
+@pytest.fixture
+def rewrite(monkeypatch):
+    """Return a function that has `change` edit the provider's responses for a path."""
+    send = requests.Session.send
+
+    def register(path, change):
+        def send_and_change(session, request, **options):
+            response = send(session, request, **options)
+            if urlsplit(request.url).path.rstrip("/").endswith(path):
+                response._content = change(response).encode()
+            return response
+
+        monkeypatch.setattr(requests.Session, "send", send_and_change)
+
+    return register
+
+
+@pytest.mark.parametrize("name", ["userinfo_endpoint", "jwks_uri"])
+def test_only_the_userinfo_endpoint_is_optional(person, rewrite, caplog, name):
+    visitor = Visitor()
+    callback = person.get_callback(visitor, ["oncall"])
+    rewrite(
+        "openid-configuration",
+        lambda found: json.dumps({k: v for k, v in found.json().items() if k != name}),
+    )
+
+    visitor.get(callback)
+
+    assert is_logged_in(visitor) == (name == "userinfo_endpoint")
+    assert ("configuration has no jwks_uri" in caplog.text) == (name == "jwks_uri")
+
+
+@pytest.mark.parametrize(
+    ("secret", "claims", "role"),
+    [
+        (None, {}, "superuser"),
+        (None, {"aud": CLIENT_ID}, "superuser"),
+        (None, {"aud": "another client"}, None),
+        (None, {"iss": "https://other.example.org"}, None),
+        (None, {"sub": "another user"}, None),
+        ("another secret" * 3, {}, None),
+    ],
+)
+@pytest.mark.filterwarnings("ignore:The HMAC key")
+def test_a_signed_userinfo_response_is_verified(person, rewrite, secret, claims, role):
+    def sign(response):
+        response.headers["Content-Type"] = "application/jwt; charset=utf-8"
+        signed = response.json() | {"groups": ["admins"], **claims}
+        return jwt.encode(
+            signed, jwt.Key.load(secret or CLIENT_SECRET, "HS256"), "HS256"
+        )
+
+    rewrite("userinfo", sign)
+
+    assert is_logged_in(person.log_in("staff")) == bool(role)
+    assert [role_of(user) for user in User.objects.filter(username="bo")] == (
+        [role] if role else []
+    )
+
+
+def test_subjects_of_255_characters_keep_their_own_accounts(person, monkeypatch):
+    fetch_claims = oidc_client._fetch_claims
+    endings = iter("aba")
+    monkeypatch.setattr(
+        oidc_client,
+        "_fetch_claims",
+        lambda *args: fetch_claims(*args) | {"sub": "s" * 254 + next(endings)},
+    )
+
+    assert all(is_logged_in(person.log_in("staff")) for _ in range(3))
+
+    accounts = SocialAccount.objects.order_by("pk")
+    assert [one.user.username for one in accounts] == ["bo", "bo-oidc"]
+    assert all(
+        len(one.uid) <= one._meta.get_field("uid").max_length for one in accounts
+    )
