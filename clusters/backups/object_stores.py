@@ -27,8 +27,9 @@ from clusters.backups.machine_identity import (
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.backups.panel_archives import FOLDER_PREFIX
 from clusters.core.errors import BackendError
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 from clusters.disk import translate_os_errors, write_durably
+from clusters.etcd.host_names import resolved_address_problem
 
 # The client's read timeout runs from the start of a request to the head of the
 # response, and then between chunks. Sending does not reset it, so for an upload it
@@ -59,6 +60,7 @@ def open_bucket_store(
     With the machine's identity, it renews them before any request, including each part
     of an upload, once they have less than five minutes left.
     """
+    _require_allowed_server(location.server)
     options = _client_options(location, for_uploads=for_uploads)
     source = find_identity_source(location) if location.machine_identity else None
     if source:
@@ -89,6 +91,16 @@ def open_bucket_store(
         else:
             arguments["credential_provider"] = lambda: _s3_key(secrets)
         return S3Store(location.bucket, config=config, **arguments)
+
+
+def _require_allowed_server(url: str) -> None:
+    if problem := resolved_address_problem(urlsplit(url).hostname or ""):
+        text = say("The host name in {url} resolves to a forbidden address.", url=url)
+        raise BackendError(
+            join_sentences(text, problem),
+            code="place_not_allowed",
+            advice=say("Correct the name or its DNS record."),
+        )
 
 
 def _s3_config(location: DestinationAddress, *, checksums: bool) -> dict[str, object]:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from clusters.core.discovery_config import REGISTRY
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import Text, Value, quote, say
+from clusters.etcd.dialing import FORBIDDEN_SOCKET
 from clusters.etcd.http import MAX_QUOTE_LENGTH
 from clusters.etcd.keys import RpcCallError
 
@@ -21,6 +22,12 @@ class _ErrorPattern:
 
 
 _ERROR_PATTERNS = (
+    _ErrorPattern(
+        pattern=FORBIDDEN_SOCKET,
+        code="store_address_invalid",
+        text=say("The host name in {url} resolves to a forbidden address."),
+        advice=say("Correct the name or its DNS record."),
+    ),
     _ErrorPattern(
         pattern=r"certificate|SSL_ERROR|TSI_|Tls handshake|security handshaker"
         r"|Hostname Verification",

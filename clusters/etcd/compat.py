@@ -26,7 +26,12 @@ sys.modules.setdefault("etcd3.etcdrpc", etcdrpc)
 import etcd3  # noqa: E402
 
 from clusters.core.etcd.access import Trust  # noqa: E402
-from clusters.etcd.dialing import display_address, is_tunnel  # noqa: E402
+from clusters.etcd.dialing import (  # noqa: E402
+    FORBIDDEN_SOCKET,
+    display_address,
+    is_tunnel,
+)
+from clusters.etcd.host_names import resolved_address_problem  # noqa: E402
 
 __all__ = ["etcd3", "etcdrpc", "grpc", "open_client"]
 
@@ -63,7 +68,7 @@ def open_client(
     Without `tls_config` it uses plain HTTP/2.
     """
     options = _build_options(f"{host}:{port}", trust)
-    host = _grpc_target(host)
+    host = _grpc_target(f"{host}:{port}").rpartition(":")[0]
     if trust is None:
         return _Client(host=host, port=port, timeout=timeout, grpc_options=options)
     return _Client(
@@ -91,7 +96,11 @@ def open_channel(
 
 
 def _grpc_target(address: str) -> str:
-    return f"unix:{quote(address, safe='/:')}" if is_tunnel(address) else address
+    if is_tunnel(address):
+        return f"unix:{quote(address, safe='/:')}"
+    host, _, port = address.rpartition(":")
+    is_forbidden = resolved_address_problem(host) is not None
+    return f"unix:{FORBIDDEN_SOCKET}:{port}" if is_forbidden else address
 
 
 def _build_options(address: str, trust: Trust | None) -> list[tuple[str, Any]]:

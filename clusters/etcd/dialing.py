@@ -6,6 +6,12 @@ that leads there (`Tunnel`). As in libpq, a host that begins with a slash is a p
 
 import socket
 
+from clusters.etcd.host_names import require_allowed_name
+
+# What gRPC dials instead of a forbidden name. It cannot exist, so every call fails at
+# once, with this path in its message.
+FORBIDDEN_SOCKET = "/dev/null/forbidden-address"
+
 
 def is_tunnel(address: str) -> bool:
     return address.startswith("/")
@@ -20,6 +26,7 @@ def open_socket(host: str, port: int, seconds: float | None) -> socket.socket:
     """Connect over TCP, or to the socket of a tunnel."""
     if is_tunnel(host):
         return open_tunnel(f"{host}:{port}", seconds)
+    require_allowed_name(host)
     return socket.create_connection((host.strip("[]"), port), timeout=seconds)
 
 

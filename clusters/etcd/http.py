@@ -35,6 +35,7 @@ from clusters.core.text import Text, quote, say
 from clusters.etcd.certificates import build_ssl_context
 from clusters.etcd.deadline import seconds_left
 from clusters.etcd.dialing import display_address, is_tunnel, open_tunnel
+from clusters.etcd.host_names import ForbiddenAddressError, require_allowed_name
 
 CONNECT_SECONDS = 2.0
 MAX_RESPONSE_BYTES = 64 * 1024
@@ -231,7 +232,7 @@ class HttpClient(Closing):
             if any(isinstance(cause, kinds) for cause in causes):
                 return Text(reason.template, {"seconds": f"{self._timeout:g}"})
         for cause in causes:
-            if isinstance(cause, _ForbiddenAddressError):
+            if isinstance(cause, ForbiddenAddressError):
                 return cause.reason
             if isinstance(cause, ssl.SSLError):
                 detail = getattr(cause, "verify_message", "") or cause.reason
@@ -276,14 +277,6 @@ def _read_body(raw: Any, limit: int) -> bytes:
     return body
 
 
-class _ForbiddenAddressError(OSError):
-    """The host name resolves to an address that the panel never connects to."""
-
-    def __init__(self, reason: Text) -> None:
-        self.reason = reason
-        super().__init__(str(reason))
-
-
 class _DeadlineSocket(socket.socket):
     """Socket that stops reading at `deadline`, however slowly the bytes arrive.
 
@@ -321,6 +314,7 @@ class _DeadlineConnection(urllib3.connection.HTTPConnection):
             )
             tunnel.settimeout(self.timeout)
             return tunnel
+        require_allowed_name(self.host)
         raw = super()._new_conn()
         seconds, peer_address = raw.gettimeout(), str(raw.getpeername()[0])
         deadline_socket = _DeadlineSocket(fileno=raw.detach())
@@ -329,7 +323,7 @@ class _DeadlineConnection(urllib3.connection.HTTPConnection):
         if problem is None or not self.checks_address:
             return deadline_socket
         deadline_socket.close()
-        raise _ForbiddenAddressError(problem)
+        raise ForbiddenAddressError(problem)
 
     def getresponse(self) -> Any:
         if isinstance(self.sock, _DeadlineSocket) and self.timeout is not None:

@@ -8,7 +8,10 @@ from clusters.core.etcd.ids import as_hex
 from clusters.core.text import Text, join_sentences, quote, say
 
 OTHER_CLUSTER, SILENT = "endpoint_other_cluster", "endpoint_silent"
-NOT_CONNECTED = {"endpoint_refused", "endpoint_unreachable", "endpoint_unresolved"}
+NOT_CONNECTED = {
+    *("endpoint_refused", "endpoint_unreachable"),
+    *("endpoint_unresolved", "endpoint_not_allowed"),
+}
 CHECK_INITIAL_CLUSTER = say(
     "To form one cluster, members need the same --initial-cluster, with all of them, "
     "at their first start; later it is ignored. Save a snapshot of each, keep one, "
@@ -34,6 +37,15 @@ def unresolved_error(url: str) -> Unavailable:
                 "an address that can be reached from here."
             )
         ),
+    )
+
+
+def forbidden_error(url: str, reason: Text) -> Unavailable:
+    text = say("The host name in {url} resolves to a forbidden address.", url=url)
+    return Unavailable(
+        join_sentences(text, reason),
+        code="endpoint_not_allowed",
+        advice=say("Correct the name or its DNS record."),
     )
 
 

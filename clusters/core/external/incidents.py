@@ -17,6 +17,7 @@ _DOWN_CAUSES = frozenset(
     {
         *("", NEVER_STARTED, PANEL_CUT_OFF, "endpoint_refused", "endpoint_unreachable"),
         *("endpoint_unresolved", "endpoint_silent", "endpoint_failed"),
+        "endpoint_not_allowed",
     }
 )
 

@@ -17,7 +17,7 @@ from clusters.core.observed import NO_TUNNEL, MemberReport, PortHolder
 from clusters.core.spec import PEER_PORT
 from clusters.etcd.certificates import build_ssl_context, read_served_certificate
 from clusters.etcd.connection import client_arguments
-from clusters.etcd.dialing import open_socket
+from clusters.etcd.dialing import FORBIDDEN_SOCKET, open_socket
 from clusters.etcd.external.exchange import (
     HTTP2_PREFACE,
     http_request,
@@ -25,6 +25,7 @@ from clusters.etcd.external.exchange import (
     try_exchange,
 )
 from clusters.etcd.external.tls_diagnosis import diagnose_handshake, grpc_tls_problem
+from clusters.etcd.host_names import ForbiddenAddressError
 from clusters.etcd.probe_failures import summarize_error
 
 _UNRESOLVED_MESSAGES = ("DNS resolution failed", "errors resolving", "Name or service")
@@ -34,6 +35,7 @@ _MIN_SECONDS = 1.0
 _REPORT_ERRORS = {
     "endpoint_refused": "connection refused",
     "endpoint_unresolved": "name not resolved",
+    "endpoint_not_allowed": "address not allowed",
     "endpoint_unreachable": "no connection",
     "endpoint_tunnel_failed": NO_TUNNEL,
     "endpoint_needs_https": TlsFailure.PORT_IS_HTTPS.value,
@@ -65,7 +67,7 @@ def diagnose(
             return errors.unresolved_error(url)
         if "Connection refused" in message:
             return errors.refused_error(url)
-    if skip_diagnosis:
+    if skip_diagnosis and FORBIDDEN_SOCKET not in message:
         return errors.unreachable_error(url)
     return _find_cause_in_time(access, error, max(seconds, _MIN_SECONDS))
 
@@ -141,11 +143,15 @@ def _unverified_context(trust: Trust) -> ssl.SSLContext | None:
     return context
 
 
-def connection_problem(endpoint: Endpoint, seconds: float) -> BackendError | None:
+def connection_problem(  # noqa: PLR0911 (one for each cause)
+    endpoint: Endpoint, seconds: float
+) -> BackendError | None:
     if endpoint.tunnel is not None:
         return _tunnel_problem(endpoint.url, endpoint.tunnel, seconds)
     try:
         open_socket(endpoint.host, endpoint.port, seconds).close()
+    except ForbiddenAddressError as error:
+        return errors.forbidden_error(endpoint.url, error.reason)
     except socket.gaierror, UnicodeError:
         return errors.unresolved_error(endpoint.url)
     except ConnectionRefusedError:

@@ -8,6 +8,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from clusters.drivers import addresses
+from clusters.etcd import host_names
 from tests.drivers.ssh.failures import code_of
 from tests.drivers.ssh.test_login import on_loopback
 from tests.support.ports import free_port
@@ -40,7 +41,7 @@ def resolver(monkeypatch):
 
 
 def test_an_overdue_lookup_yields_the_previous_addresses(resolver, monkeypatch):
-    monkeypatch.setattr(addresses, "_LOOKUP_SECONDS", 0.05)
+    monkeypatch.setattr(host_names, "_LOOKUP_SECONDS", 0.05)
     name = f"{uuid.uuid4().hex}.test"
 
     assert addresses.resolve(name) == ()
@@ -48,7 +49,7 @@ def test_an_overdue_lookup_yields_the_previous_addresses(resolver, monkeypatch):
     assert until(lambda: addresses.resolve(name)) == ("127.0.0.1",)
 
     resolver.answers.clear()
-    monkeypatch.setattr(addresses, "_CACHE_SECONDS", 0)
+    monkeypatch.setattr(host_names, "_CACHE_SECONDS", 0)
     assert {addresses.resolve(name) for _ in range(5)} == {("127.0.0.1",)}
     assert (
         until(lambda: resolver.lookups.count(name), holds=lambda count: count > 1) == 2
