@@ -40,7 +40,8 @@ def require_bucket_access(
             obstore.delete(store, _TEST_FILE)
 
     with testing(say("The test could not list the files."), NOTHING):
-        next(iter(obstore.list(store, chunk_size=1)), None)
+        # Below its own name, where no other program's file can fail the listing.
+        next(iter(obstore.list(store, _TEST_FILE, chunk_size=1)), None)
     try:
         delete()  # first, so that nothing is written that could not be deleted
         with testing(say("The test could not write a file."), _UNTESTED):

@@ -22,6 +22,7 @@ from typing import Any
 import obstore
 from obstore import exceptions as obstore_errors
 
+from clusters.backups.bucket_listing import list_bucket_files
 from clusters.backups.destination_errors import (
     MISSING,
     UNSUPPORTED,
@@ -481,13 +482,7 @@ class SnapshotDestination:
             return self._listing
         if not self._location.is_bucket:
             return list_folder_files(Path(self._location.address))
-        with self._translate_errors():
-            pages = obstore.list(self._store)
-            return {
-                entry["path"]: ListedFile(entry["last_modified"], entry["size"])
-                for page in pages
-                for entry in page
-            }
+        return list_bucket_files(self._store, self._translate_errors)
 
     def _read_manifest(self, key: str) -> dict[str, Any]:
         """Return a manifest's JSON, or {} if it is missing or damaged."""

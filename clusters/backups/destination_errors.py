@@ -48,6 +48,11 @@ _WRONG_REGION = re.compile(
     "redirect without LOCATION|<Code>(PermanentRedirect|AuthorizationHeaderMalformed"
     "|IllegalLocationConstraintException|InvalidRegion)"
 )
+_INVALID_NAME = re.compile(
+    r'Encountered object with invalid path: (?:Error parsing )?Path "(.*?)"'
+    r"(?: contained empty|: Encountered illegal)",
+    re.DOTALL,
+)
 _NOT_S3 = re.compile("invalid list response", re.IGNORECASE)
 # Some servers reject an unsupported header with 400 instead of 501.
 _UNKNOWN_HEADER = re.compile(
@@ -113,6 +118,10 @@ class RangeIgnoredError(Unavailable):
     """The server sent a whole file, although a part was requested."""
 
 
+class InvalidNameError(BackendError):
+    """A listing has an object whose name the client cannot read."""
+
+
 @contextmanager
 def translate_store_errors(
     location: DestinationAddress | None = None,
@@ -162,6 +171,19 @@ def _with_reason(
 def _translate(
     message: str, location: DestinationAddress | None, reading: str
 ) -> BackendError:
+    if name := _INVALID_NAME.match(message):  # first, as a name can contain anything
+        return InvalidNameError(
+            say(
+                "The files cannot be listed because of an object that the panel did "
+                "not write. Its name begins with “{name}”.",
+                name=quote(name[1], 200),
+            ),
+            code="place_name_invalid",
+            advice=say(
+                "Rename that object, or move it out of the destination's folder. No "
+                "part of a name may be empty, be . or .., or have a control character."
+            ),
+        )
     if _IMMUTABLE.search(message):
         advice = _REFUSAL_ADVICE["BlobImmutableDueToPolicy"]
         refused = _access_denied_error("409")
