@@ -1,4 +1,7 @@
-"""Standard streams that are closed, have lost their reader (`| head`), or are full."""
+"""Standard streams that are closed, have lost their reader (`| head`), or are full.
+
+Those that are terminals get the locale's encoding.
+"""
 
 import io
 import os
@@ -6,6 +9,8 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Literal, TextIO
+
+from clusters.management.terminal.encoding import get_terminal_encoding
 
 
 class OutputError(OSError):
@@ -30,6 +35,7 @@ def run_with_streams(run: Callable[[], int]) -> int:
     sys.stdin = sys.stdin or _open_null("r")
     sys.stdout = _wrap_output(sys.stdout) if sys.stdout else _open_null("w")
     sys.stderr = _wrap_output(sys.stderr) if sys.stderr else _open_null("w")
+    _use_terminal_encoding()
     try:
         try:
             return run()
@@ -41,6 +47,16 @@ def run_with_streams(run: Callable[[], int]) -> int:
         # Python flushes the rest at exit, and would report the error again.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 1
+
+
+def _use_terminal_encoding() -> None:
+    """Show what the encoding lacks as an escape, so that no output fails."""
+    if (encoding := get_terminal_encoding()) == "utf-8":
+        return
+    for stream in (sys.stdin, sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper) and stream.isatty():
+            errors = "replace" if stream is sys.stdin else "backslashreplace"
+            stream.reconfigure(encoding=encoding, errors=errors)
 
 
 def _open_null(mode: Literal["r", "w"]) -> TextIO:

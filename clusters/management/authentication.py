@@ -12,7 +12,7 @@ from clusters.core.auth.permissions import Access, Permission, build_permission
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.files import read_text_file
+from clusters.management.files import is_typed, read_text_file
 from clusters.management.prompts import (
     add_accept,
     read_hidden,
@@ -107,13 +107,13 @@ def add_password_file(parser: CommandParser) -> None:
 
 def read_new_password(user: str, path: str | None) -> str:
     """Return the first line of the file or standard input, or prompt twice."""
-    if path is not None:
+    if path is not None and not is_typed(path):
         text = read_text_file(path, field="password_file")
         return text.partition("\n")[0].removesuffix("\r")
     password = read_password(user)
-    is_typed = current_terminal().is_interactive()
+    can_ask = current_terminal().is_interactive()
     # An empty password, as after Ctrl-D, is refused anyway.
-    if is_typed and password and read_hidden(_("Repeat the password: ")) != password:
+    if can_ask and password and read_hidden(_("Repeat the password: ")) != password:
         mismatch = say("The two passwords differ.")
         raise SpecError([Problem(field="password", code="mismatch", text=mismatch)])
     return password

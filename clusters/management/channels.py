@@ -16,7 +16,8 @@ from clusters.core.network.urls import MAX_URL_LENGTH
 from clusters.core.notifications.channel_settings import field_error
 from clusters.core.text import say
 from clusters.management.base import PanelCommand
-from clusters.management.files import read_file_head
+from clusters.management.files import is_typed, read_file_head
+from clusters.management.prompts import read_hidden
 from clusters.management.tables import format_table
 from clusters.queries.notifications.channels import ChannelRow, channel_row
 from clusters.queries.notifications.heartbeat import heartbeat_row
@@ -51,6 +52,8 @@ def add_setting_arguments(parser: CommandParser) -> None:
 def read_url(args: Namespace) -> str | None:
     if args.url_file is None:
         return None if args.url is None else str(args.url)
+    if is_typed(args.url_file):
+        return read_hidden(_("URL: "))
     try:
         head = read_file_head(
             args.url_file, field="url-file", max_bytes=5 * MAX_URL_LENGTH

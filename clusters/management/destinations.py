@@ -15,7 +15,8 @@ from clusters.core.backups.destination_fields import (
     DESTINATION_FIELDS,
 )
 from clusters.management.arguments import add_argument, parse_fields
-from clusters.management.files import read_text_file
+from clusters.management.files import is_typed, read_text_file
+from clusters.management.prompts import read_hidden, read_new_passphrase
 from clusters.management.stores import usable_label
 from clusters.management.tables import format_table
 from clusters.management.terminal.current import current_terminal
@@ -58,16 +59,23 @@ def add_credential_arguments(parser: CommandParser) -> None:
     )
 
 
-def read_destination_values(args: Namespace) -> dict[str, Any]:
+def read_destination_values(args: Namespace, *, is_new: bool = False) -> dict[str, Any]:
     """Return the value of each field of a destination, except its name."""
-    from_files = {name: read_file_option(args, name) for name in _FILE_FIELDS}
+    from_files = {
+        name: read_file_option(args, name, is_new=is_new) for name in _FILE_FIELDS
+    }
     return parse_fields(args, _OPTION_FIELDS) | {"address": args.address} | from_files
 
 
-def read_file_option(args: Namespace, name: str) -> str:
+def read_file_option(args: Namespace, name: str, *, is_new: bool = False) -> str:
+    """With `is_new`, a passphrase that is typed must be repeated."""
     path = getattr(args, f"{name}_file")
     if not path:
         return ""
+    if is_typed(path) and name == "passphrase":
+        return read_new_passphrase() if is_new else read_hidden(_("Passphrase: "))
+    if is_typed(path) and name == "secret_key":
+        return read_hidden(_("Secret key: "))
     field = f"{name}-file".replace("_", "-")
     # Encryption drops the mark. An existing passphrase may be too short without it.
     content = read_text_file(path, field=field, keeps_mark=name == "passphrase")

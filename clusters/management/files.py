@@ -17,6 +17,7 @@ __all__ = [
     "STANDARD_INPUT",
     "copy_file",
     "find_sibling",
+    "is_typed",
     "read_chunks",
     "read_file_head",
     "read_text_file",
@@ -25,6 +26,11 @@ __all__ = [
 ]
 
 MAX_TEXT_BYTES = 4 << 20
+
+
+def is_typed(path: str | None) -> bool:
+    """Return whether the file is standard input, and that is a terminal."""
+    return path == STANDARD_INPUT and current_terminal().is_interactive()
 
 
 def read_text_file(path: str, *, field: str, keeps_mark: bool = False) -> str:
@@ -53,7 +59,7 @@ def read_file_head(path: str, *, field: str, max_bytes: int) -> bytes:
     """Return the first `max_bytes` bytes of a file without decoding them."""
     try:
         return b"".join(current_terminal().read_file(path, max_bytes))
-    except OSError as error:
+    except (OSError, UnicodeDecodeError) as error:
         raise _unreadable(path, field, error) from error
 
 
@@ -61,7 +67,7 @@ def read_chunks(path: str, *, field: str) -> Iterator[bytes]:
     """Yield a file of any size in chunks."""
     try:
         yield from current_terminal().read_file(path)
-    except OSError as error:
+    except (OSError, UnicodeDecodeError) as error:
         raise _unreadable(path, field, error) from error
 
 

@@ -8,7 +8,8 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
 from clusters.core.byte_order import without_mark
-from clusters.core.errors import SpecError
+from clusters.core.errors import PanelError, SpecError, field_problem
+from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.terminal.current import current_terminal
 from clusters.queries.texts import translate
@@ -96,6 +97,21 @@ def read_hidden(prompt: str) -> str:
         return current_terminal().read_password(prompt)
     except EOFError:
         return ""
+    except UnicodeDecodeError as error:
+        text = say(
+            "The input is not valid {encoding}. Set LANG to the terminal's locale.",
+            encoding=error.encoding,
+        )
+        raise PanelError(text, code="client_encoding") from None
+
+
+def read_new_passphrase() -> str:
+    """Prompt twice, because nothing could be decrypted after a typo."""
+    typed = read_hidden(_("Passphrase: "))
+    if typed and read_hidden(_("Repeat the passphrase: ")) != typed:
+        text = say("The two passphrases differ.")
+        raise SpecError([field_problem("passphrase", "mismatch", text)])
+    return typed
 
 
 def is_interactive(command: PanelCommand) -> bool:

@@ -14,8 +14,6 @@ from clusters.core.backups.destinations import (
     ENCRYPTS_BY_DEFAULT,
     build_destination_request,
 )
-from clusters.core.errors import SpecError, field_problem
-from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import (
     add_access_arguments,
@@ -25,7 +23,7 @@ from clusters.management.destinations import (
     wait_for_sync,
 )
 from clusters.management.progress import explain_delay
-from clusters.management.prompts import is_interactive, read_hidden
+from clusters.management.prompts import is_interactive, read_new_passphrase
 from clusters.queries import DestinationRow
 from clusters.queries.backups.drill_reports import (
     describe_schedule,
@@ -108,7 +106,7 @@ class Command(PanelCommand):
         return ExitCode.DONE if destination.usable is not False else ExitCode.FAILED
 
     def _read_values(self, args: Namespace) -> dict[str, Any]:
-        values = read_destination_values(args)
+        values = read_destination_values(args, is_new=True)
         values |= {"name": args.name, "encryption": args.encryption}
         can_ask = is_interactive(self) and not args.json
         if args.encryption and not args.passphrase_file and can_ask:
@@ -121,11 +119,7 @@ class Command(PanelCommand):
         self.print_error(
             _("If the passphrase is lost, only this panel can decrypt the copies.")
         )
-        typed = read_hidden(_("Passphrase: "))
-        if typed and read_hidden(_("Repeat the passphrase: ")) != typed:
-            text = say("The two passphrases differ.")
-            raise SpecError([field_problem("passphrase", "mismatch", text)])
-        return typed
+        return read_new_passphrase()
 
     def _explain_failure(self, destination: DestinationRow, *, is_kept: bool) -> None:
         self.print_error(f"{destination.reason} {destination.cure}".rstrip())

@@ -29,7 +29,7 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        passphrase = read_file_option(args, "passphrase")
+        passphrase = read_file_option(args, "passphrase", is_new=True)
         size = backup_panel(self.actor, Path(args.file), passphrase)
         file = str(args.file).rstrip("/")  # it is no folder
         if args.json:

@@ -19,10 +19,10 @@ from clusters.core.provisioning.fields import (
 from clusters.core.request import StoreRequest
 from clusters.management.arguments import add_argument, parse_fields
 from clusters.management.base import ExitCode
-from clusters.management.files import read_text_file
+from clusters.management.files import is_typed, read_text_file
 from clusters.management.host_checks import await_host_checks
 from clusters.management.operation_start import OperationStartCommand
-from clusters.management.prompts import with_accepted_warnings
+from clusters.management.prompts import read_password, with_accepted_warnings
 from clusters.management.stores import store_table
 from clusters.queries import OperationProgress
 from clusters.queries.texts import translate
@@ -107,6 +107,9 @@ def _access(args: Namespace) -> StoreAccess:
     texts = {}
     for name in _FILE_FIELDS:
         path = getattr(args, f"{name}_file")
-        texts[name] = read_text_file(path, field=f"{name}-file") if path else ""
+        if name == "password" and is_typed(path):
+            texts[name] = read_password(args.user)
+        else:
+            texts[name] = read_text_file(path, field=f"{name}-file") if path else ""
     texts["password"] = texts["password"].removesuffix("\n").removesuffix("\r")
     return StoreAccess(user=args.user, skip_verify=args.skip_verify, **texts)

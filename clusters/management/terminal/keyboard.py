@@ -1,7 +1,6 @@
 """Read the lines that are typed at a terminal, shown or hidden."""
 
 import errno
-import locale
 import os
 import select
 import signal
@@ -12,6 +11,8 @@ from contextlib import ExitStack, suppress
 from functools import partial
 from getpass import getpass as standard_getpass
 from typing import Any
+
+from clusters.management.terminal.encoding import get_terminal_encoding
 
 _SIGNAL_CHECK_SECONDS = 0.2
 _DISCARD_INPUT = termios.TCSAFLUSH | getattr(termios, "TCSASOFT", 0)
@@ -36,22 +37,12 @@ def read_typed_line(terminal: int) -> bytes:
 
 def getpass(prompt: str = "Password: ") -> str:
     """Prompt like Python's `getpass`, but keep the input hidden after Ctrl-Z."""
-    encoding = locale.getpreferredencoding(do_setlocale=False)
     with ExitStack() as stack:
         try:
             keys, screen = _open_terminal(stack)
-            # A background job stops here, or it would save the shell editor's modes.
-            termios.tcdrain(keys)
-            modes = termios.tcgetattr(keys)
+            modes = _hide_input(stack, keys, screen, prompt)
         except termios.error, AttributeError, ValueError:  # no terminal
             return standard_getpass(prompt)
-        stack.callback(_restore, keys, screen, modes)
-        ask = partial(_ask, keys, screen, modes, prompt.encode(encoding, "replace"))
-        if threading.current_thread() is threading.main_thread():
-            # The shell turns the echo on when the job stops, and `fg` leaves it on.
-            previous = signal.signal(signal.SIGCONT, lambda *_: ask(is_again=True))
-            stack.callback(signal.signal, signal.SIGCONT, previous)
-        ask(is_again=False)
         if b"\n" not in _unread:
             _unread.extend(read_typed_line(keys))
         if not _unread:
@@ -60,7 +51,33 @@ def getpass(prompt: str = "Password: ") -> str:
         rest += _read_pending(keys, modes)
         # A pasted CR LF arrives as two line ends.
         _unread[:] = rest.lstrip(b"\n") if rest.strip() else b""
-    return line.decode(encoding)
+    return line.decode(get_terminal_encoding())
+
+
+def read_hidden_text(keys: int, prompt: str) -> str:
+    """Return all lines up to Ctrl-D, such as a pasted key, without showing them."""
+    with ExitStack() as stack:
+        _hide_input(stack, keys, _open_terminal(stack)[1], prompt)
+        lines = [read_typed_line(keys)]
+        while lines[-1].endswith(b"\n"):
+            lines.append(read_typed_line(keys))
+    return b"".join(lines).decode(get_terminal_encoding())
+
+
+def _hide_input(stack: ExitStack, keys: int, screen: int, prompt: str) -> list[Any]:
+    """Prompt, and turn the echo off until the stack closes. Return the usual modes."""
+    # A background job stops here, or it would save the shell editor's modes.
+    termios.tcdrain(keys)
+    modes = termios.tcgetattr(keys)
+    stack.callback(_restore, keys, screen, modes)
+    shown = prompt.encode(get_terminal_encoding(), "backslashreplace")
+    ask = partial(_ask, keys, screen, modes, shown)
+    if threading.current_thread() is threading.main_thread():
+        # The shell turns the echo on when the job stops, and `fg` leaves it on.
+        previous = signal.signal(signal.SIGCONT, lambda *_: ask(is_again=True))
+        stack.callback(signal.signal, signal.SIGCONT, previous)
+    ask(is_again=False)
+    return modes
 
 
 def _open_terminal(stack: ExitStack) -> tuple[int, int]:

@@ -21,8 +21,19 @@ from clusters.management.terminal.interface import (
     STANDARD_INPUT,
     PathStatus,
 )
-from clusters.management.terminal.keyboard import getpass, read_typed_line
+from clusters.management.terminal.keyboard import (
+    getpass,
+    read_hidden_text,
+    read_typed_line,
+)
 from clusters.management.terminal.transfer_bar import with_progress
+
+_HIDDEN_INPUT = "The input is not shown. End it with Enter and Ctrl-D: "
+
+
+def _find_input_terminal() -> int | None:
+    is_terminal = isinstance(sys.stdin, io.TextIOWrapper) and sys.stdin.isatty()
+    return sys.stdin.fileno() if is_terminal else None
 
 
 def read_input_line() -> str:
@@ -91,6 +102,11 @@ class LocalTerminal:
         )
 
     def read_file(self, path: str, max_bytes: int | None = None) -> Generator[bytes]:
+        if path == STANDARD_INPUT and (terminal := _find_input_terminal()) is not None:
+            # Any file may hold a secret: a key, or a password in a Compose file.
+            text = read_hidden_text(terminal, _HIDDEN_INPUT)
+            yield from _read(io.BytesIO(text.encode()), max_bytes, 0)
+            return
         if path == STANDARD_INPUT:
             # A replaced stdin, such as a StringIO, has no binary buffer.
             yield from _read(getattr(sys.stdin, "buffer", sys.stdin), max_bytes, 0)
@@ -155,7 +171,7 @@ def _chunks(file: IO[Any], remaining: int) -> Iterator[bytes]:
         chunk = file.read(wanted)
         if chunk:
             yield chunk.encode() if isinstance(chunk, str) else chunk
-        if len(chunk) < wanted:  # at a terminal, another read would wait again
+        if len(chunk) < wanted:
             return
         remaining -= len(chunk)
 

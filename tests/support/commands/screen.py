@@ -22,7 +22,9 @@ class Screen:
         environment: Mapping[str, str],
         *,
         is_controlling: bool = True,
+        encoding: str = "utf-8",
     ) -> None:
+        self._encoding = encoding
         self._keys, self.device = pty.openpty()
         self._shown, self._position = b"", 0
         self._process = subprocess.Popen(
@@ -47,14 +49,14 @@ class Screen:
     def text(self) -> str:
         while select.select([self._keys], [], [], 0)[0]:
             self._shown += os.read(self._keys, 65536)
-        return self._shown.decode(errors="replace").replace("\r", "")
+        return self._shown.decode(self._encoding, "replace").replace("\r", "")
 
     @property
     def echoes(self) -> bool:
         return bool(termios.tcgetattr(self.device)[3] & termios.ECHO)
 
     def type(self, keys: str) -> None:
-        os.write(self._keys, keys.encode(errors="surrogateescape"))
+        os.write(self._keys, keys.encode(self._encoding, "surrogateescape"))
 
     def expect(self, text: str) -> None:
         """Wait for `text`, after what was last expected."""
