@@ -19,7 +19,7 @@ from clusters.core.hosts.container import (
     ContainerLimits,
 )
 from clusters.core.hosts.container_settings import memory_bytes
-from clusters.core.hosts.secret_flags import public_flags, secret_variables
+from clusters.core.hosts.secret_flags import config_variables, public_flags
 from clusters.core.spec import CLIENT_PORT, PEER_PORT
 from clusters.core.text import quote, say
 from clusters.drivers.base import (
@@ -51,8 +51,8 @@ def build_member_body(launch: LaunchSpec) -> dict[str, Any]:
     """Return the create request body for a member's container."""
     _check_names(launch)
     body = create_body(_describe_container(launch), launch.labels)
-    if secrets := secret_variables(launch.flags):
-        body["Env"] = [f"{name}={value}" for name, value in secrets.items()]
+    if variables := config_variables(launch.flags, FILES_DIR):
+        body["Env"] = [f"{name}={value}" for name, value in variables.items()]
     return body
 
 

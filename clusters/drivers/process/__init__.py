@@ -22,7 +22,11 @@ from clusters.core.etcd.releases import Version, has_data_loss_bugs
 from clusters.core.health.diagnosis import LINES_TO_READ
 from clusters.core.health.lost_data import REPLACE_ADVICE
 from clusters.core.hosts.instance_config import InstanceConfig
-from clusters.core.hosts.secret_flags import public_flags, secret_variables
+from clusters.core.hosts.secret_flags import (
+    config_variables,
+    public_flags,
+    secret_files,
+)
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     HostFacts,
@@ -391,11 +395,14 @@ class ProcessDriver:
         folder = self._instances.path(name)
         check_original_stopped(self._instances, name, self._root)
         flags = relocate_flags(metadata["flags"], self._root)
-        logging = log_flags(binary.version, folder)
-        argv = [str(binary.path), *public_flags(flags), *logging]
+        flags = (*flags, *log_flags(binary.version, folder))
+        if files := secret_files(flags):  # with the current paths and the log's flags
+            self.put_files(instance_id, files)
+        argv = [str(binary.path), *public_flags(flags)]
+        variables = config_variables(flags, self.files_dir(name))
         with translate_os_errors(self._root):
             rotate_output(folder)
-            control.start(folder, argv, _environment() | secret_variables(flags))
+            control.start(folder, argv, _environment() | variables)
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
         return parse_instance_config(self._get_instance(instance_id)[1])

@@ -1,23 +1,21 @@
-"""The text of a member's unit, its restart drop-in and its file of secrets.
+"""The text of a member's unit and of its restart drop-in.
 
 Every user of the machine can read a unit. A comment in it records the instance as JSON,
 so that one rename creates both.
 """
 
 import json
-import re
 from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.exports.systemd import format_exec_line
 from clusters.core.hosts import systemd_layout as layout
 from clusters.core.hosts.container import OPEN_FILES
-from clusters.core.hosts.secret_flags import public_flags, secret_variables
+from clusters.core.hosts.secret_flags import config_variables, public_flags
 from clusters.core.text import quote, say
 from clusters.drivers.base import STOP_SECONDS, LaunchSpec
 
 RECORD_PREFIX = "# etcdpanel: "
-SECRETS_FILE = "secrets.env"
 # Also for temporary members. systemd 239 knows them all; systemd-run rejects others.
 HARDENING = (
     f"User={layout.USER}",
@@ -69,7 +67,7 @@ def format_unit(launch: LaunchSpec, instance_id: str, data_folder: str = "") -> 
         "flags": flags,
     }
     data = layout.data_dir(launch.volume, data_folder)
-    secrets = f"EnvironmentFile={layout.instance_dir(launch.name)}/{SECRETS_FILE}"
+    variables = config_variables(launch.flags, layout.files_dir(launch.name))
     lines = (
         "# Managed by etcdpanel, which replaces this file. Use a drop-in for changes.",
         RECORD_PREFIX + json.dumps(record),
@@ -83,7 +81,7 @@ def format_unit(launch: LaunchSpec, instance_id: str, data_folder: str = "") -> 
         "[Service]",
         "Type=exec",
         "ExecStart=" + format_exec_line(layout.program_path(launch.version), *flags),
-        *((secrets,) if format_secrets(launch) else ()),
+        *(f"Environment={name}={value}" for name, value in variables.items()),
         f"SyslogIdentifier={log_identifier(instance_id)}",
         "Restart=no",
         "RestartSec=2",
@@ -96,14 +94,6 @@ def format_unit(launch: LaunchSpec, instance_id: str, data_folder: str = "") -> 
         "WantedBy=multi-user.target",
     )
     return "\n".join(lines) + "\n"
-
-
-def format_secrets(launch: LaunchSpec) -> str:
-    """Return the member's EnvironmentFile, or "" if it has no secrets."""
-    return "".join(
-        '{}="{}"\n'.format(name, re.sub(r'(["\\`$])', r"\\\1", value))
-        for name, value in secret_variables(launch.flags).items()
-    )
 
 
 def log_identifier(instance_id: str) -> str:

@@ -5,6 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from clusters.core.hosts.secret_flags import secret_files
 from clusters.core.hosts.systemd_layout import (
     data_dir,
     instance_dir,
@@ -168,13 +169,10 @@ def test_values_stay_text_and_secrets_stay_private(site, member, machine):
     flags = (*site.launch(member).flags, f"--discovery-user={TEXT}")
     labels = site.labels | {TEXT: TEXT}
     site.driver.create_volume(site.spec.volume(member), labels)
-    site.driver.create_instance(
-        site.launch(
-            member, flags=(*flags, f"--discovery-password={secret}"), labels=labels
-        )
-    )
+    with_secret = (*flags, f"--discovery-password={secret}")
+    site.driver.create_instance(site.launch(member, flags=with_secret, labels=labels))
     instance = observe(site)
-    site.driver.put_files(instance.id, {"key.pem": secret})
+    site.driver.put_files(instance.id, {"key.pem": secret} | secret_files(with_secret))
     site.start(member)
     site.await_service(member)
 
@@ -184,8 +182,9 @@ def test_values_stay_text_and_secrets_stay_private(site, member, machine):
     process = f"/proc/{main_pid(machine, site)}"
     assert tuple(machine.run(f"cat {process}/cmdline").split("\0")[1:-1]) == flags
     as_member = "runuser -u etcdpanel-member -- cat"
-    environment = machine.run(f"{as_member} {process}/environ").split("\0")
-    assert f"ETCD_DISCOVERY_PASSWORD={secret}" in environment
+    environment = machine.run(f"{as_member} {process}/environ")
+    assert f"ETCD_CONFIG_FILE={site.driver.files_dir(name)}/etcd.yml" in environment
+    assert "s3cret" not in environment
     assert machine.run(f"{as_member} {site.driver.files_dir(name)}/key.pem") == secret
     key_file = f"{site.driver.files_dir(name)}/key.pem"
     assert machine.run(f"stat -c '%a %U' {key_file}").strip() == "600 etcdpanel-member"
@@ -194,7 +193,7 @@ def test_values_stay_text_and_secrets_stay_private(site, member, machine):
     assert "s3cret" not in machine.run(
         f"runuser -u guest -- systemctl show {unit_of(site)}"
     )
-    assert "s3cret" not in machine.run("journalctl -t sudo")
+    assert "s3cret" not in machine.run("journalctl --all")
     status = machine.run(f"cat {process}/status")
     assert "NoNewPrivs:\t1" in status
     assert "CapBnd:\t0000000000000000" in status
