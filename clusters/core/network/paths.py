@@ -55,7 +55,8 @@ def blocked_path_finding(
     if in_containers:
         advice = say(
             "{advice} With iptables, rules for published ports are in the chain "
-            "DOCKER-USER; members on one machine also pass through INPUT.",
+            "DOCKER-USER, which sees them as 2379 and 2380; members on one machine "
+            "also pass through INPUT.",
             advice=advice,
         )
     else:
