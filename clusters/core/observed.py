@@ -1,5 +1,6 @@
 """Observed state of hosts and members, used for planning and display."""
 
+import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from enum import StrEnum
@@ -14,6 +15,7 @@ NO_ANSWER = "deadline exceeded"
 NO_TUNNEL = "no SSH connection"
 NO_FORWARDING = "SSH forwarding is disabled"
 # The panel has no endpoint for this member of an external cluster.
+_FIRST_CLOSED_ENGINE = 28
 NOT_REACHABLE = "not reachable from here"
 # The error for a member without a quorum.
 NO_LEADER = "no leader"
@@ -176,6 +178,15 @@ class HostFacts:
     code: str = ""
     reason: Text = NOTHING
     cure: Text = NOTHING
+
+    @property
+    def leaks_loopback_ports(self) -> bool:
+        """Return whether other machines may reach ports published on 127.0.0.1.
+
+        Before Docker Engine 28, those on the same layer-2 network can (moby#45610).
+        """
+        found = re.match(r"Docker Engine (\d+)\.", self.engine)
+        return found is not None and int(found[1]) < _FIRST_CLOSED_ENGINE
 
     @property
     def lacks_disk(self) -> bool:

@@ -327,7 +327,7 @@ def print_cluster(api: ApiClient) -> None:
     health = cluster["verdict"]
     say(" ".join(filter(None, (health.get("what"), health["why"], health["do"]))))
     if "https://" not in cluster["etcdctl"]:
-        say("It has no TLS: any program or web page on this machine can reach it.")
+        say(f"It has no TLS. {cluster['client_locations']['summary']}")
     say(f"  open it          http://{api.server}/clusters/{NAME}/")
     say(f"  ask etcd         {runnable_etcdctl(cluster['etcdctl'])}")
     say(f"  stop the panel   {format_invocation('stop')}  (members keep running)")

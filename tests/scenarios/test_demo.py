@@ -54,7 +54,7 @@ def test_demo_starts_three_members_and_cleans_up(demo_host, panel, record_proper
     words = f"3 members of etcd {demo_host.version()} as {demo_host.words}."
     assert f"Creating demo: {words}" in printed
     assert demo_host.why in printed
-    assert "any program or web page on this machine can reach it" in printed
+    assert "It has no TLS. Any program or web page on" in printed
     assert re.search(r"login  admin / \S{20}", printed)
     shown, endpoint = parse_output(printed)
     assert sorted(shown.values()) == ["etcd1", "etcd2", "etcd3"]

@@ -55,6 +55,26 @@ def run(*arguments):
     return output.getvalue()
 
 
+@pytest.mark.parametrize(
+    ("engine", "expected"),
+    [
+        ("27.5.1", {"no_tls": "warning", "no_authentication": "warning"}),
+        ("28.0.0", {"no_authentication": "info"}),
+    ],
+)
+def test_plain_loopback_is_a_warning_before_docker_28(api, engine, expected):
+    host = builders.host_row(engine=f"Docker Engine {engine}, API 1.47")
+    row = builders.cluster_row("shop", host=host)
+    builders.record_observations(row)
+    Observation.keep("healthy", {"authentication": False}, cluster=row)
+
+    found = items(api.get(f"{API}checkup/"))
+
+    exposure = {code: found[code] for code in found.keys() & {"no_tls", *expected}}
+    assert {code: item["severity"] for code, item in exposure.items()} == expected
+    assert ("older than 28 on docker" in str(exposure)) == ("no_tls" in expected)
+
+
 def test_rest_lists_items_with_their_fixes_and_what_was_not_checked(cluster, api):
     response = api.get(f"{API}checkup/")
     found = items(response)

@@ -32,6 +32,8 @@ _LISTENERS_UNKNOWN = Unchecked(
         say("The members may listen beyond loopback. Check their --listen-client-urls.")
     )
 )
+# Its own subject, so that ignoring the milder finding does not hide this one.
+_OLD_ENGINE = "loopback before Docker Engine 28"
 _CLIENT_TLS = {
     "listen_client_urls": "https://…",
     "advertise_client_urls": "https://…",
@@ -60,6 +62,8 @@ def check_tls(facts: ClusterFacts) -> Results:
     if not (clients or peers):
         if plain and not _knows_listeners(facts):
             yield _LISTENERS_UNKNOWN
+        elif facts.old_engines and (plain or any(map(_is_plain, peer_urls))):
+            yield _report_old_engines(facts, plain or peer_urls)
         return
     evidence, groups = [], []
     if clients:
@@ -90,6 +94,22 @@ def check_tls(facts: ClusterFacts) -> Results:
         remedies=(_enable_tls(facts) if facts.is_managed else manual,),
         subject=(*clients, *peers),
     )
+
+
+def _report_old_engines(facts: ClusterFacts, urls: Sequence[str]) -> Finding:
+    line = say("There is no TLS at {urls}.", urls=quote(", ".join(sorted(set(urls)))))
+    return Finding(
+        code=ItemCode.NO_TLS,
+        text=say("Other machines may reach the members without TLS"),
+        evidence=(line, facts.old_engines),
+        remedies=_close_loopback(facts),
+        subject=(_OLD_ENGINE,),
+    )
+
+
+def _close_loopback(facts: ClusterFacts) -> tuple[Remedy, ...]:
+    upgrade = (Remedy(text=say("Upgrade Docker Engine to 28 or newer.")),)
+    return (_enable_tls(facts), *(upgrade if facts.old_engines else ()))
 
 
 def check_authentication(facts: ClusterFacts) -> Results:
@@ -151,14 +171,23 @@ def _check_loopback(facts: ClusterFacts, urls: Sequence[str]) -> Results:
         "written there.",
         urls=quote(", ".join(urls)),
     )
-    yield Finding(
+    finding = Finding(
         code=ItemCode.NO_AUTHENTICATION,
         text=say("Any program or web page on the members' machine can reach the keys"),
         evidence=(line,),
-        remedies=(_enable_tls(facts), *remedies) if facts.is_managed else remedies,
+        remedies=(*_close_loopback(facts), *remedies) if facts.is_managed else remedies,
         severity=Severity.INFO,
         subject=("loopback",),
     )
+    if facts.old_engines:
+        finding = replace(
+            finding,
+            text=say("Other machines may reach the keys without credentials"),
+            evidence=(line, facts.old_engines),
+            severity=Severity.WARNING,
+            subject=(_OLD_ENGINE,),
+        )
+    yield finding
 
 
 def is_exposed(facts: ClusterFacts) -> bool:

@@ -9,7 +9,7 @@ from clusters.core.advice.load import LoadFacts
 from clusters.core.advice.panel_archive import ArchiveFacts
 from clusters.core.advice.space_facts import MemberSize, SpaceFacts
 from clusters.core.cluster_finding import Finding, Remedy, RemedyKind, panel_remedy
-from clusters.core.text import Text
+from clusters.core.text import NOTHING, Text
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -32,7 +32,7 @@ class ClusterFacts:
 
     `endpoints` are those that the panel dials for an external cluster. `client_urls`
     and `peer_urls` are the URLs that its members advertise, or those to which a managed
-    cluster is bound.
+    cluster is bound. `old_engines` says where other machines may reach loopback URLs.
     `is_changing` means that an operation is changing the members.
     `is_stale` means that the last health check is too old to be trusted.
     `marked_removed` are the members that the newest snapshot also lists as removed.
@@ -55,6 +55,7 @@ class ClusterFacts:
     endpoints: tuple[str, ...] = ()
     client_urls: tuple[str, ...] = ()
     peer_urls: tuple[str, ...] = ()
+    old_engines: Text = NOTHING
     certificates: tuple[Finding, ...] = ()
     load: LoadFacts = field(default_factory=LoadFacts)
     placement: PlacementFacts | None = None

@@ -13,11 +13,15 @@ from clusters.core.etcd.access import Endpoint
 from clusters.core.network.urls import is_loopback
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ANY_ADDRESS, CLIENT_PORT, ClusterSpec, MemberSpec
-from clusters.core.text import NOTHING, Text, say
+from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.core.tls_state import TlsMode
 
 # Docker's name for the network of the machine itself.
 HOST_NETWORK = "host"
+ENABLE_HOST_NETWORK = say(
+    "In Docker Desktop, that needs 4.34 or newer and the setting “Enable host "
+    "networking”."
+)
 
 
 class ClientLocation(StrEnum):
@@ -101,6 +105,24 @@ def widest_location(spec: ClusterSpec) -> ClientLocation:
     return ClientLocation.CONTAINER if has_network else ClientLocation.MACHINE
 
 
+def describe_old_engines(
+    spec: ClusterSpec, machines: Mapping[str, HostCandidate]
+) -> Text:
+    """Say on which hosts other machines may reach the members' loopback ports."""
+    closed = {m.host for m in spec.members if is_loopback(spec.bind_address_of(m))}
+    facts = {host: machines[host].facts for host in closed if host in machines}
+    old = sorted(
+        host for host, one in facts.items() if one and one.leaks_loopback_ports
+    )
+    if not old:
+        return NOTHING
+    return say(
+        "Other machines on the same network segment may reach these ports too, because "
+        "Docker Engine is older than 28 on {hosts}.",
+        hosts=", ".join(old),
+    )
+
+
 def describe_access(spec: ClusterSpec, machines: Mapping[str, HostCandidate]) -> Text:
     """Say where clients can reach the cluster, for a plan or a result."""
     access = access_by_location(spec, machines)
@@ -110,9 +132,24 @@ def describe_access(spec: ClusterSpec, machines: Mapping[str, HostCandidate]) ->
         return _describe_open(spec, addresses)
     if widest_location(spec) == ClientLocation.REMOTE:
         return say("{first} {then}", first=remote.reason, then=remote.cure)
+    return _describe_loopback(spec, machines)
+
+
+def _describe_loopback(
+    spec: ClusterSpec, machines: Mapping[str, HostCandidate]
+) -> Text:
     machine = describe_machine(spec, machines)
+    neighbors = describe_old_engines(spec, machines)
     if any(spec.tls_of(member).mode != TlsMode.ON for member in spec.members):
-        return _describe_plain(spec, machine)
+        return join_sentences(_describe_plain(spec, machine), neighbors)
+    if neighbors:
+        text = say(
+            "Clients with a certificate can connect from {machine}, and from "
+            "containers on the network {network}.",
+            machine=machine,
+            network=spec.network_name,
+        )
+        return join_sentences(text, neighbors)
     if spec.capabilities.networks:
         return say(
             "Only programs on {machine} and containers on the network {network} can "
@@ -202,6 +239,13 @@ def _from_another_machine(
         address=spec.bind_address,
         machine=describe_machine(spec, machines),
     )
+    if neighbors := describe_old_engines(spec, machines):
+        text = say(
+            "The members' ports are published on {address} of {machine}.",
+            address=spec.bind_address,
+            machine=describe_machine(spec, machines),
+        )
+        reason = join_sentences(text, neighbors)
     address = ANY_ADDRESS  # any other one would close the current endpoints
     advice = say(
         "Change the bind address to {address} ({command}).",
@@ -227,6 +271,12 @@ def _from_machine(
             "These endpoints work only on {machine}.",
             machine=describe_machine(spec, machines),
         )
+    if neighbors := describe_old_engines(spec, machines):
+        text = say(
+            "Use these endpoints on {machine}.",
+            machine=describe_machine(spec, machines),
+        )
+        note = join_sentences(text, neighbors)
     return LocationAccess(
         location=ClientLocation.MACHINE, endpoints=endpoints, note=note
     )
@@ -253,11 +303,8 @@ def _from_container(
         )
     if remote.endpoints or not machine.endpoints:
         return replace(remote, location=location)
-    note = say(
-        "{first} {then}",
-        first=machine.note,
-        then=say("The container must use the host's network."),
-    )
+    way = say("The container must use the host's network.")
+    note = join_sentences(machine.note, way, ENABLE_HOST_NETWORK)
     return replace(machine, location=location, network=HOST_NETWORK, note=note)
 
 

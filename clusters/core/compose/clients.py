@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from clusters.core.clients.locations import ENABLE_HOST_NETWORK
 from clusters.core.compose.networks import (
     DEFAULT,
     external_network_name,
@@ -14,7 +15,7 @@ from clusters.core.compose.references import MemberReference, ReferenceFinder
 from clusters.core.names import instance_name, network_name
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import ANY_ADDRESS, CLIENT_PORT, LOOPBACK
-from clusters.core.text import Text, say
+from clusters.core.text import Text, join_sentences, say
 
 _LEFT_OUT = say("Not imported: it is not a member of the cluster.")
 _DEPENDENCY_KEYS = ("depends_on", "links")
@@ -130,7 +131,7 @@ class ClientServices:
                 "With network_mode: host it reaches the cluster at {url}.",
                 url=self._published_url(reference.peer),
             )
-            return text, False
+            return join_sentences(text, ENABLE_HOST_NETWORK), False
         url = f"{self.notes.scheme}://{self._reachable_name(reference)}:{CLIENT_PORT}"
         known = {
             external_network_name(key, self.document)

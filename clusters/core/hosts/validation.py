@@ -1,11 +1,12 @@
 """Validation problems for the hosts and bind address chosen for members."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import replace
 
 from clusters.core.errors import Problem
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, HostKind
-from clusters.core.text import say
+from clusters.core.text import join_sentences, say
 
 PUBLISHED_BEYOND_LOOPBACK = "published_beyond_loopback"
 
@@ -85,6 +86,19 @@ def worker_problems(hosts: Iterable[HostCandidate]) -> Iterator[Problem]:
             workers=", ".join(worker or "-" for worker in workers.values()),
         )
         yield Problem(field="hosts", code="hosts_of_different_workers", text=text)
+
+
+def with_loopback_caveat(problem: Problem, hosts: Iterable[HostCandidate]) -> Problem:
+    """Qualify a warning's advice to use 127.0.0.1, where that is not private either."""
+    old = [one.name for one in hosts if one.facts and one.facts.leaks_loopback_ports]
+    if not old:
+        return problem
+    caveat = say(
+        "Other machines on the same network segment may reach even 127.0.0.1, because "
+        "Docker Engine is older than 28 on {hosts}.",
+        hosts=", ".join(old),
+    )
+    return replace(problem, text=join_sentences(problem.text, caveat))
 
 
 def exposed_address_problem(

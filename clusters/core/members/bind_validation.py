@@ -9,6 +9,7 @@ from clusters.core.hosts.publishing import host_address_problems
 from clusters.core.hosts.validation import (
     PUBLISHED_BEYOND_LOOPBACK,
     exposed_address_problem,
+    with_loopback_caveat,
 )
 from clusters.core.members.bind_address import find_added_ports, with_bind_address
 from clusters.core.network.urls import is_loopback
@@ -131,12 +132,17 @@ def _moves_ports(spec: ClusterSpec, target: ClusterSpec) -> bool:
 
 
 def bind_address_warnings(
-    spec: ClusterSpec, target: ClusterSpec, *, has_authentication: bool
+    spec: ClusterSpec,
+    target: ClusterSpec,
+    hosts: Mapping[str, HostCandidate],
+    *,
+    has_authentication: bool,
 ) -> Iterator[Problem]:
     opened = (port.address for port in find_added_ports(spec, target))
     address = next((one for one in opened if not is_loopback(one)), "")
     if address and spec.tls.mode != TlsMode.ON:
-        yield _exposure_warning(spec, address, has_authentication=has_authentication)
+        risk = _exposure_warning(spec, address, has_authentication=has_authentication)
+        yield with_loopback_caveat(risk, (hosts[name] for name in spec.hosts))
     if widest_location(spec) == ClientLocation.REMOTE != widest_location(target):
         text = say(
             "Clients on other machines are cut off, and so are containers that use the "

@@ -10,6 +10,7 @@ from clusters.core.hosts.validation import (
     other_kind_problem,
     unknown_host_problem,
     unusable_host_problems,
+    with_loopback_caveat,
 )
 from clusters.core.members.relocation import (
     Relocation,
@@ -131,7 +132,8 @@ def _address_problems(relocation: Relocation) -> Iterator[Problem]:
             ANY_ADDRESS,
         }
     ):
-        yield exposed_address_problem(address, "hosts")
+        hosts = (relocation.candidates[name] for name in target.hosts)
+        yield with_loopback_caveat(exposed_address_problem(address, "hosts"), hosts)
 
 
 def _no_host_message(relocation: Relocation) -> Text:

@@ -102,7 +102,7 @@ _BIND_ADDRESS = RequestField(
     name="bind_address",
     label=say("Bind address"),
     help=say(
-        "Address that ports listen on. Default: 127.0.0.1, the host itself only; "
+        "Address that ports listen on. Default: 127.0.0.1, for clients on the host; "
         "across machines, the address of each."
     ),
     fallback=LOOPBACK,

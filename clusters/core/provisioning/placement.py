@@ -28,6 +28,7 @@ from clusters.core.hosts.validation import (
     mixed_hosts_problem,
     unknown_host_problem,
     unusable_host_problems,
+    with_loopback_caveat,
     worker_problems,
 )
 from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
@@ -53,7 +54,7 @@ def placement_problems(
     is_published = is_one_kind and is_published_request(request, chosen)
     if is_published:
         yield from _publishing_problems(request, chosen, candidates)
-    yield from _address_problems(request, is_published=is_published)
+    yield from _address_problems(request, chosen, is_published=is_published)
     yield from _distinct(_port_problems(request, candidates))
 
 
@@ -178,7 +179,7 @@ def invalid_address_problems(bind_address: str) -> Iterator[Problem]:
 
 
 def _address_problems(
-    request: ClusterRequest, *, is_published: bool
+    request: ClusterRequest, chosen: Sequence[HostCandidate], *, is_published: bool
 ) -> Iterator[Problem]:
     if problems := tuple(invalid_address_problems(request.bind_address)):
         yield from problems
@@ -193,9 +194,10 @@ def _address_problems(
         )
         yield field_problem("bind_address", "bind_address_unusable", text)
     elif not (address.is_loopback or request.tls):
-        yield exposed_address_problem(
+        problem = exposed_address_problem(
             str(address), "bind_address", offers_tls=not request.is_store
         )
+        yield with_loopback_caveat(problem, chosen)
 
 
 def _port_problems(

@@ -114,13 +114,16 @@ def _find_original(host: Host, engine_id: str) -> Host | None:
 
 
 def _with_last_address(host: Host, facts: HostFacts) -> HostFacts:
-    """Keep the detected address and architecture while the host is unreachable."""
+    """Keep the address, engine and architecture while the host is unreachable."""
     previous = Observation.objects.filter(host=host).first()
     if previous is None:
         return facts
+    is_docker = HostKind(host.kind).capabilities.containers
     return replace(
         facts,
         address=facts.address or previous.facts.get("address", ""),
         loopback_id=previous.facts.get("loopback_id"),
+        # Its release decides who can reach the members, which may still be running.
+        engine=facts.engine or (previous.facts.get("engine", "") if is_docker else ""),
         architecture=facts.architecture or previous.facts.get("architecture", ""),
     )

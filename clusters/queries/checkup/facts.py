@@ -8,6 +8,7 @@ from clusters.core.advice.certificates import judge_certificates
 from clusters.core.advice.evidence import Evidence
 from clusters.core.advice.panel_archive import ArchiveFacts, judge_archives
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
+from clusters.core.clients.locations import describe_old_engines
 from clusters.core.cluster_finding import Finding
 from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.health.space import DEFAULT_QUOTA
@@ -22,6 +23,7 @@ from clusters.queries.advice.certificates import load_certificates
 from clusters.queries.advice.host_disks import load_disks
 from clusters.queries.advice.space import current_space_facts, may_be_short
 from clusters.queries.cluster_rows import active_operations, fresh_facts, observed_facts
+from clusters.queries.clusters.locations import load_machines
 from clusters.queries.hosts.placement import load_placement
 from clusters.queries.members.rows import member_rows
 from clusters.queries.members.wal_replay import find_marked_members
@@ -70,7 +72,9 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
     if not cluster.is_managed:
         return _with_connection(facts, cluster)
     placement = load_placement(cluster, spec)
-    return _with_definition(replace(facts, placement=placement), spec)
+    old_engines = describe_old_engines(spec, load_machines(cluster))
+    facts = replace(facts, placement=placement, old_engines=old_engines)
+    return _with_definition(facts, spec)
 
 
 def find_archive_risk() -> Finding | None:

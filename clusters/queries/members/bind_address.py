@@ -108,7 +108,7 @@ def validate_bind_address(context: ChangeContext) -> Iterator[Problem]:
     yield from credential_problems(context)
     yield from other_machine_warnings(spec, address, context.candidates)
     yield from bind_address_warnings(
-        spec, target, has_authentication=context.has_authentication
+        spec, target, context.candidates, has_authentication=context.has_authentication
     )
 
 

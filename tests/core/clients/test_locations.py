@@ -7,6 +7,7 @@ import pytest
 from clusters.core.clients.locations import (
     ClientLocation,
     access_by_location,
+    describe_access,
     widest_location,
 )
 from clusters.core.compose.exporter import export_compose
@@ -21,7 +22,7 @@ from clusters.core.rollouts.differences import describe_spec, find_differences
 from clusters.core.rollouts.fields import THRESHOLDS, WINDOW
 from clusters.core.spec import HostKind
 from clusters.core.tls.names import server_names
-from tests.support.builders import host_candidates, machine, process_host, spec
+from tests.support.builders import facts, host_candidates, machine, process_host, spec
 
 pytestmark = pytest.mark.quick
 
@@ -92,6 +93,46 @@ def test_a_location_without_endpoints_has_a_reason_and_a_cure():
     remote = access_by_location(definition, {"m1": unknown})[ClientLocation.REMOTE]
     assert (remote.endpoints, widest_location(definition)) == ((), "remote")
     assert "etcdpanel host set m1 --advertise-address" in str(remote.cure)
+
+
+@pytest.mark.parametrize("tls", [False, True])
+@pytest.mark.parametrize(
+    ("engine", "is_open"),
+    [
+        ("Docker Engine 20.10.24, API 1.41", True),
+        ("Docker Engine 27.5.1, API 1.47", True),
+        ("Docker Engine 28.0.0, API 1.48", False),
+        ("Podman 5.1.0, API 1.41", False),
+    ],
+)
+def test_loopback_is_not_called_private_before_docker_28(engine, is_open, tls):
+    host = machine(1, facts=facts(engine=engine))
+    definition, hosts = spec(host, tls=tls), host_candidates(host)
+    access = access_by_location(definition, hosts)
+    texts = [
+        str(describe_access(definition, hosts)),
+        *(str(access["machine"].note), str(access["remote"].reason)),
+    ]
+
+    warning = "may reach these ports too, because Docker Engine is older than 28 on m1."
+    assert [text.endswith(warning) for text in texts] == [is_open] * 3
+    assert ("only" in " ".join(texts).lower()) != is_open
+
+
+def test_the_advice_to_use_loopback_is_qualified_before_docker_28():
+    host = machine(1, facts=facts(engine="Docker Engine 20.10.24, API 1.41"))
+
+    with pytest.raises(SpecError) as error:
+        spec(host, bind_address=ALL, tls=False)
+
+    assert "may reach even 127.0.0.1" in str(error.value.problems[0].text)
+
+
+def test_the_hosts_network_comes_with_the_setting_of_docker_desktop():
+    access = access_by_location(spec(PROCESSES), host_candidates(PROCESSES))
+
+    assert access["container"].network == "host"
+    assert "“Enable host networking”" in str(access["container"].note)
 
 
 def test_loopback_ports_of_several_machines_are_not_handed_out():

@@ -7,6 +7,10 @@ from clusters.core.compose.importer import read_compose
 
 pytestmark = pytest.mark.quick
 
+DESKTOP = (
+    "In Docker Desktop, that needs 4.34 or newer and the setting “Enable host "
+    "networking”."
+)
 LEFT_OUT = "Not imported: it is not a member of the cluster."
 
 
@@ -117,15 +121,17 @@ def test_host_network_client_uses_the_published_port():
     app = {"network_mode": "host", "environment": {"STORE": "http://etcd:2379"}}
     reading = read(app, ports=["23791:2379"])
     way = "With network_mode: host it reaches the cluster at http://127.0.0.1:23791."
-    assert app_messages(reading) == [f"{LEFT_OUT} {way}"]
+    assert app_messages(reading) == [f"{LEFT_OUT} {way} {DESKTOP}"]
     way = "With network_mode: host it reaches the cluster at a port on 127.0.0.1."
-    assert app_messages(read(app)) == [f"{LEFT_OUT} {way}"]
+    assert app_messages(read(app)) == [f"{LEFT_OUT} {way} {DESKTOP}"]
 
 
 def test_client_is_recognized_by_the_published_port():
     app = {"network_mode": "host", "command": "serve --store=http://localhost:23791"}
     way = "With network_mode: host it reaches the cluster at http://127.0.0.1:23791."
-    assert app_messages(read(app, ports=["23791:2379"])) == [f"{LEFT_OUT} {way}"]
+    assert app_messages(read(app, ports=["23791:2379"])) == [
+        f"{LEFT_OUT} {way} {DESKTOP}"
+    ]
     assert app_messages(read(app, ports=["23792:2379"])) == [LEFT_OUT]
     app = {"environment": {"STORE": "http://host.docker.internal:23791"}}
     joins = JOINS.format("etcd")
@@ -157,5 +163,5 @@ def test_client_reaches_process_members_via_host_network():
         {"depends_on": ["etcd"]}, capabilities=PROCESS_HOST, ports=["23791:2379"]
     )
     way = "With network_mode: host it reaches the cluster at http://127.0.0.1:23791."
-    assert app_messages(reading) == [f"{LEFT_OUT} {way}"]
+    assert app_messages(reading) == [f"{LEFT_OUT} {way} {DESKTOP}"]
     assert reading.apps == ()

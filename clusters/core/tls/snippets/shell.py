@@ -22,8 +22,8 @@ from clusters.core.tls.snippets.target import VALUE, Snippet, Target
 
 _BREAK = " \\\n  "
 INSTALL_ETCDCTL = say(
-    "etcdctl is part of each etcd release, and of the packages etcd-client (Debian, "
-    "Ubuntu) and etcd (Homebrew)."
+    "It needs etcdctl 3.4 or newer, which is part of each etcd release, and of the "
+    "packages etcd-client (from Debian 12 and Ubuntu 24.04) and etcd (Homebrew)."
 )
 _BASE64 = say("Keys and values are in Base64.")
 _NEEDS_JQ = say("The login needs jq.")
