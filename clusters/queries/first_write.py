@@ -3,7 +3,11 @@
 from dataclasses import dataclass, field, replace
 
 from clusters.core.auth.applications import Login
-from clusters.core.clients.locations import ClientLocation
+from clusters.core.clients.locations import (
+    ENABLE_HOST_NETWORK,
+    HOST_NETWORK,
+    ClientLocation,
+)
 from clusters.core.compose.images import looks_like_etcd, parse_service_image
 from clusters.core.etcd.images import OFFICIAL_REPOSITORIES, full_reference
 from clusters.core.text import NOTHING, join_sentences, say
@@ -51,9 +55,13 @@ def paste_blocks(cluster: ClusterPage, added: AddedApplication) -> list[PasteBlo
         files=", ".join(files),
         key=added.application.example_key,
     )
+    container = say("It starts a container for that.")
+    if cluster.require_locations().container.network == HOST_NETWORK:
+        way = say("The container must use the host's network.")
+        container = join_sentences(container, way, ENABLE_HOST_NETWORK)
     needs = {
         ClientLocation.MACHINE: NOTHING,
-        ClientLocation.CONTAINER: say("It starts a container for that."),
+        ClientLocation.CONTAINER: container,
         ClientLocation.REMOTE: INSTALL_ETCDCTL,
     }
     return [

@@ -427,7 +427,7 @@ CLUSTER_ACTIONS = (
                 label=say("Bind address"),
                 help=say(
                     "An address of the members' machine, 0.0.0.0 for all of them, or "
-                    "127.0.0.1 for only the machine itself."
+                    "127.0.0.1 for clients on that machine."
                 ),
                 metavar="ADDRESS",
                 positional=True,

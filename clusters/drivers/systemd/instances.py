@@ -62,7 +62,7 @@ _CHANGE = 'lock "instance.$name"\n' + _READ
 _CREATE = Script(
     "create-instance",
     _PATHS
-    + f"""
+    + """
 lock "instance.$name"
 lock "volume.$volume" 8
 [ ! -e "$file" ] && [ ! -L "$file" ] || fail name_taken "$unit"
@@ -71,10 +71,6 @@ lock "volume.$volume" 8
 undo='rm -f "$units/.$unit"; [ -e "$file" ] || rm -rf "$folder"'
 [ ! -e "$folder" ] || rm -rf "$folder"
 mkdir -p "$folder"
-if [ -n "$secrets" ]; then
-    (umask 077; write "$folder/{unit_file.SECRETS_FILE}" "$secrets")
-    sync -d "$folder" "$folder"/*
-fi
 write "$units/.$unit" "$text"
 sync -d "$units/.$unit"
 fence
@@ -285,7 +281,6 @@ def create(shell: RemoteShell, launch: LaunchSpec) -> None:
         "data": data_dir(launch.volume, shell.data_folder),
         "program": program_path(names.check_name(launch.version)),
         "text": unit_file.format_unit(launch, instance_id, shell.data_folder),
-        "secrets": unit_file.format_secrets(launch),
     }
     shell.run(_CREATE, values)
 

@@ -11,6 +11,7 @@ from clusters.core.health.diagnosis.log_lines import read_line
 from clusters.core.health.drift import RESTART_POLICY
 from clusters.core.hosts.container import network_aliases
 from clusters.core.hosts.flags import member_flags, relocate_flag_paths, start_flags
+from clusters.core.hosts.secret_flags import secret_files
 from clusters.core.labels import spec_hash
 from clusters.core.names import LABEL
 from clusters.core.observed import ObservedInstance, ObservedObject, RunState
@@ -88,7 +89,9 @@ class StartMember(MemberHandler):
 
     def apply(self, job: Job, observed: ObservedInstance | None) -> None:
         if observed is not None and job.owns(observed):
-            if store_files := job.backends.discovery_context.access.files:
+            access = job.backends.discovery_context.access
+            config = secret_files(build_launch(job).flags) if access.user else {}
+            if store_files := access.files | config:
                 job.driver.put_files(observed.id, store_files)
             write_member_files(
                 job.spec,

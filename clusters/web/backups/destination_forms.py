@@ -42,7 +42,10 @@ _FAILED_FIELDS = {
     "identity_unavailable": "machine_identity",
     "region_wrong": "region",
 }
-_SERVER_CODES = ("endpoint_wrong", "place_silent", "place_failed", "place_unsupported")
+_SERVER_CODES = (
+    *("endpoint_wrong", "place_silent", "place_failed"),
+    *("place_unsupported", "place_not_allowed"),
+)
 # The test itself could not run.
 _PANEL_CODES = (
     *live_read_errors.CODES,
