@@ -34,6 +34,8 @@ def change_schedule(
     warning is accepted.
     """
     cluster = find_cluster(name)
+    # The fields that are not given are saved as they are read.
+    list(SnapshotSchedule.objects.filter(cluster=cluster).select_for_update())
     found = preview_schedule(name, changes)
     require_accepted(found.problems, accept)
     rows, now = SnapshotSchedule.objects, timezone.now().timestamp()

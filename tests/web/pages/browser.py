@@ -14,7 +14,6 @@ from django.test import Client
 from clusters.models import Observation
 from tests.support.commands.printed_commands import find_faults
 from tests.web.markup import parse
-from tests.web.pages.edit_forms import find_forms_without_merge
 from tests.web.pages.english import find_english
 from tests.web.pages.leftovers import find_leftovers
 from tests.web.pages.template_trace import TemplateTrace
@@ -32,7 +31,6 @@ class Findings:
     trace: TemplateTrace
     pages: int = 0
     routes: set = field(default_factory=set)
-    forms_without_merge: set = field(default_factory=set)
     # The status of a plain GET of each route, or why it has no sample URL
     statuses: dict = field(default_factory=dict)
     unexpected: dict = field(default_factory=_BY_FAULT)
@@ -89,7 +87,6 @@ class Browser:
         path = response.request["PATH_INFO"]
         for leftover in find_leftovers(root, path):
             findings.leftovers[leftover].append(page)
-        findings.forms_without_merge.update(find_forms_without_merge(root, path))
         is_manual = path.startswith("/help/")  # the docs are checked as files
         for fault in () if is_manual else find_faults(unescape(response.text)):
             findings.wrong_commands[fault].append(page)

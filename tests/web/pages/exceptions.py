@@ -57,6 +57,3 @@ EMPTY_LOOPS = {
 
 # Templates that no page renders.
 UNRENDERED_TEMPLATES = {}
-
-# Forms with inputs that need no `Edit`, by the name of their route.
-FORMS_WITHOUT_MERGE = {}

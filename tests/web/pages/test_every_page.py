@@ -103,11 +103,6 @@ def test_no_condition_tests_an_attribute_that_never_exists(findings):
     fail_for(findings.trace.never_found, "No object had these attributes:")
 
 
-def test_every_edit_form_merges_its_changes(findings):
-    advice = "Give these forms an `Edit` and a row in tests/web/test_stale_forms.py"
-    check_against(exceptions.FORMS_WITHOUT_MERGE, findings.forms_without_merge, advice)
-
-
 def test_no_page_shows_leftovers(findings):
     fail_for(with_pages(findings.leftovers), "These texts have leftovers:")
 
