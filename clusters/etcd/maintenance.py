@@ -24,6 +24,8 @@ _ALREADY_DONE_MESSAGES = (
     *("has been compacted", "downgrade job in progress"),
     "no inflight downgrade job",
 )
+# The client library lacks `downgradeInfo` of Status, whose first field is `enabled`.
+_DOWNGRADE_FIELD, _IS_ENABLED = 13, b"\x08\x01"
 _UNDECIDED_VERSION = "not_decided"
 _RETRYABLE_CODES = {"UNAVAILABLE", "DEADLINE_EXCEEDED"}
 
@@ -58,7 +60,7 @@ class Maintenance(Protocol):
         ...
 
     def cancel_downgrade(self) -> None:
-        """Cancel a downgrade; succeeds if there is none."""
+        """Cancel a downgrade, if there is one. Unavailable means: call this again."""
         ...
 
 
@@ -132,6 +134,24 @@ class EtcdMaintenance(MemberClient):
             text = say("The members have not agreed on the cluster version yet.")
             raise Unavailable(text, code="maintenance_unavailable")
         self._downgrade("CANCEL", "")
+        # 3.6 and 3.7 only log a cancellation that fails, as during an election.
+        if self._is_downgrading():
+            text = say("etcd has not canceled the downgrade yet.")
+            raise Unavailable(text, code="maintenance_unavailable")
+
+    def _is_downgrading(self) -> bool:
+        """Read Status, which has this from 3.6 on."""
+        from google.protobuf.unknown_fields import UnknownFieldSet
+
+        from clusters.etcd.compat import etcdrpc
+
+        self.alarms()  # goes through Raft, so that the member's own state is current
+        request = etcdrpc.StatusRequest()
+        status = self._call("maintenancestub", "Status", request, CALL_SECONDS)
+        return any(
+            one.field_number == _DOWNGRADE_FIELD and one.data.startswith(_IS_ENABLED)
+            for one in UnknownFieldSet(status)
+        )
 
     def _downgrade(self, action: str, minor_version: str) -> None:
         from clusters.etcd.compat import etcdrpc

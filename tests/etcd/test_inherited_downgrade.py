@@ -4,7 +4,9 @@ import socket
 
 import pytest
 
+from clusters.core.errors import Unavailable
 from clusters.core.outcome import Done
+from clusters.etcd.maintenance import EtcdMaintenance
 from tests.drivers.test_contract_restore import (
     build_restore_request,
     ignore,
@@ -64,6 +66,24 @@ def test_the_cluster_version_rises_after_a_restore(
     older = {"3.6": "3.5", "3.7": "3.6"}[line]
     target.etcd.maintenance(NAME).downgrade(older)
     await_cluster_version(target, older)
+
+
+@pytest.mark.parametrize(("line", "older"), [("3.6", "3.5"), ("3.7", "3.6")])
+def test_a_cancellation_that_etcd_only_logs_as_failed_is_repeated(
+    site_with, monkeypatch, line, older
+):
+    site = site_with(line, 1)
+    site.build()
+    await_cluster_version(site, line)
+    calls = site.etcd.maintenance(NAME)
+    calls.downgrade(older)
+    await_cluster_version(site, older)
+    with monkeypatch.context() as patch:
+        patch.setattr(EtcdMaintenance, "_downgrade", lambda *_: None)
+        with pytest.raises(Unavailable, match="not canceled the downgrade"):
+            calls.cancel_downgrade()
+    calls.cancel_downgrade()
+    await_cluster_version(site, line)
 
 
 def test_without_credentials_the_check_passes_and_names_the_command(downgrading):
