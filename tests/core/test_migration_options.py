@@ -55,6 +55,29 @@ def test_only_the_names_of_unsupported_flags_are_kept():
     assert parse_flags(line.split()) == {}
 
 
+@pytest.mark.parametrize(
+    ("flags", "seconds"),
+    [
+        ("--auth-token=jwt,priv-key=k,ttl=8h", 28_800),
+        ("--auth-token jwt,ttl=1h30m --auth-token-ttl=60", 5400),
+        ("--auth-token=jwt,ttl=8760h", 604_800),
+        ("--auth-token=jwt,ttl=1.5s", 10),
+        ("--auth-token=jwt --auth-token-ttl=60", None),
+        ("--auth-token=simple --auth-token-ttl=60", 60),
+    ],
+)
+def test_the_lifetime_of_tokens_is_carried_over(flags, seconds):
+    assert carry(options_of(flags)).get("auth_token_ttl") == seconds
+
+
+def test_only_a_source_with_jwt_is_told_of_simple_tokens():
+    assert find_unsupported_flags(["--auth-token=simple"]) == ()
+    own = {"auth_token_ttl": 28_800}
+    found = dict(differences(own, options=own, unsupported=("auth-token",)))
+    assert list(found) == ["simple_tokens", "options_unread"]
+    assert "restarts, and end after 8 hours without use" in found["simple_tokens"]
+
+
 def test_repeated_feature_gates_are_joined_and_unknown_ones_named():
     line = (
         "--feature-gates=LeaseCheckpoint=true --feature-gates SetMemberLocalAddr=true"

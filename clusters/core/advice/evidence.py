@@ -15,6 +15,7 @@ from clusters.core.etcd.flag_releases import (
 from clusters.core.etcd.options import ALL_OPTIONS, OptionKind
 from clusters.core.etcd.other_flags import REFUSED
 from clusters.core.etcd.v2_keys import V2Usage
+from clusters.core.quantities import MILLISECOND, SECOND, parse_duration
 
 # Other flags are not stored, because they can hold passwords and tokens.
 STORED_FLAGS = frozenset(
@@ -24,6 +25,7 @@ STORED_FLAGS = frozenset(
         *("listen_client_urls", "listen_peer_urls"),
     )
 )
+AUTH_TOKEN = "auth-token"  # noqa: S105 (the name of a flag)
 _SWITCHES = {n for n, one in ALL_OPTIONS.items() if one.kind == OptionKind.BOOLEAN}
 # The flags that a managed cluster has with values of its own.
 _OWN_FLAGS = re.compile(
@@ -141,11 +143,30 @@ def parse_flags(arguments: Sequence[str]) -> dict[str, str]:
         return {}
     if gates := _read_gates(arguments):
         flags["feature-gates"] = ",".join(gates)
+    if _uses_jwt(flags):  # etcd then ignores the lifetime of simple tokens
+        flags.pop("auth-token-ttl", None)
+        if seconds := _read_jwt_lifetime(flags[AUTH_TOKEN]):
+            flags["auth-token-ttl"] = str(seconds)
     return {name: value for name, value in flags.items() if name in STORED_FLAGS}
 
 
+def _uses_jwt(flags: Mapping[str, str]) -> bool:
+    return flags.get(AUTH_TOKEN, "").partition(",")[0] == "jwt"
+
+
+def _read_jwt_lifetime(setting: str) -> int | None:
+    """Return its `ttl` as the closest value that `auth_token_ttl` can have."""
+    values = dict(one.partition("=")[::2] for one in setting.split(","))
+    if not (length := parse_duration(values.get("ttl", ""), MILLISECOND)):
+        return None
+    option = ALL_OPTIONS["auth_token_ttl"]
+    return min(max(length // SECOND, option.low), option.high)
+
+
 def find_unsupported_flags(arguments: Sequence[str]) -> tuple[str, ...]:
-    names = {name for name, _ in _read_flags(arguments)}
+    flags = dict(_read_flags(arguments))
+    # Managed clusters have simple tokens, so `auth-token` is named only for JWT.
+    names = {name for name in flags if name != AUTH_TOKEN or _uses_jwt(flags)}
     refused = (name for name in sorted(names) if name.replace("-", "_") in REFUSED)
     gates = (gate.partition("=")[0].strip() for gate in _read_gates(arguments))
     return (

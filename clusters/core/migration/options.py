@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from urllib.parse import urlsplit
 
+from clusters.core.advice.evidence import AUTH_TOKEN
 from clusters.core.clients.locations import ClientLocation, widest_location
 from clusters.core.etcd.auto_compaction import auto_compacts
 from clusters.core.etcd.flag_releases import as_flag, format_value, read_setting
@@ -18,6 +19,7 @@ from clusters.core.etcd.options import (
 from clusters.core.etcd.releases import Version, is_newer_line
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.network.urls import is_loopback
+from clusters.core.quantities import describe_duration
 from clusters.core.reconfiguration.options import QUOTA, Options
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
@@ -25,6 +27,7 @@ from clusters.core.tls.extra_names import parse_address
 
 REQUEST_LIMITS = {"max_request_bytes": DEFAULT_MAX_REQUEST_BYTES, "max_txn_ops": 128}
 _LIMITS = {**REQUEST_LIMITS, QUOTA: DEFAULT_QUOTA}
+_DEFAULT_TOKEN_SECONDS = 300
 _RETENTION = "auto_compaction_retention"
 # The options of a group are valid only together.
 _GROUPS = (
@@ -42,6 +45,7 @@ class DifferenceCode(StrEnum):
     VALUE_TOO_LARGE = "stored_value_too_large"
     OPTION_CHANGED = "option_changed"
     OPTION_DROPPED = "option_dropped"
+    SIMPLE_TOKENS = "simple_tokens"
     OPTIONS_UNREAD = "options_unread"
     COMPACTION_UNREAD = "compaction_unread"
     CONTINUOUS_BACKUP_ENDS = "continuous_backup_ends"
@@ -124,12 +128,14 @@ def list_differences(
         yield Difference(DifferenceCode.VERSION, text)
     yield from _limit_differences(source, name, options)
     yield from _option_differences(source, name, Version.parse(version), options)
-    if source.unsupported:
+    if AUTH_TOKEN in source.unsupported:
+        yield Difference(DifferenceCode.SIMPLE_TOKENS, _describe_tokens(name, options))
+    if dropped := [flag for flag in source.unsupported if flag != AUTH_TOKEN]:
         text = say(
             "{name} does not get these flags of the source, which the panel does not "
             "offer: {flags}.",
             name=name,
-            flags=", ".join(f"--{flag}" for flag in source.unsupported),
+            flags=", ".join(f"--{flag}" for flag in dropped),
         )
         yield Difference(DifferenceCode.OPTION_DROPPED, text)
     yield from _unread_differences(source, name, options)
@@ -195,6 +201,20 @@ def _describe_version(source: str, name: str, version: str) -> Text:
         name=name,
         new=version,
         old=source,
+    )
+
+
+def _describe_tokens(name: str, options: Options) -> Text:
+    seconds = options.get("auth_token_ttl")
+    return say(
+        "The source issues JWT, but clients of {name} get simple tokens. These can end "
+        "when a member restarts, and end after {time} without use (the option "
+        "auth_token_ttl). Clients that use a password must then log in again, on the "
+        "error “invalid auth token”. Tokens that another program signs are rejected.",
+        name=name,
+        time=describe_duration(
+            seconds if isinstance(seconds, int) else _DEFAULT_TOKEN_SECONDS
+        ),
     )
 
 

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from clusters.core.advice.evidence import Evidence
+from clusters.core.advice.evidence import AUTH_TOKEN, Evidence
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError, PanelError, Problem, Unavailable
 from clusters.core.external.snapshots import is_behind_proxy
@@ -220,12 +220,15 @@ def _read_settings(source: Cluster, evidence: Evidence) -> dict[str, object]:
     from clusters.etcd.request_limits import probe_request_limits
 
     limits: dict[str, int] = {}
-    if not is_behind_proxy(source.external.members):  # a proxy has limits of its own
-        with _open(source) as session:
+    unsupported = set(evidence.unsupported_flags)
+    with _open(source) as session:
+        if session.uses_jwt:  # also if a variable or a file turns it on
+            unsupported.add(AUTH_TOKEN)
+        if not is_behind_proxy(source.external.members):  # it has limits of its own
             limits = probe_request_limits(session)
     return {
         "options": {**limits, **read_options(evidence.flags)},
-        "unsupported": evidence.unsupported_flags,
+        "unsupported": sorted(unsupported),
         "is_compacted": bool(evidence.history and evidence.history.oldest > 1),
     }
 

@@ -63,6 +63,13 @@ class KeySession(Closing):
         return self._login.user if self._login else ""
 
     @property
+    def uses_jwt(self) -> bool:
+        """Return whether a login has yielded a JWT. A simple token has one dot."""
+        interceptor = self._client.auth_interceptor
+        metadata = interceptor.metadata if interceptor else ()
+        return any(token.count(".") > 1 for _, token in metadata)
+
+    @property
     def lists_leases(self) -> bool:
         """Return whether a `keys_only` range is known to include the keys' leases."""
         return self._client.version.startswith(("3.4.", "3.5.", "3.6."))

@@ -570,6 +570,27 @@ def test_a_member_s_request_limits_are_found_without_a_write(move, line, limits)
         assert source.range(b"a").header.revision == source.revision
 
 
+@pytest.mark.parametrize("is_flag", [True, False])
+def test_a_source_with_jwt_learns_of_simple_tokens(move, tmp_path, is_flag):
+    (key := tmp_path / "jwt.key").write_text("k" * 32)
+    setting = f"jwt,priv-key={key},sign-method=HS256,ttl=8h"
+    if is_flag:
+        move.start_source(flags=[f"--auth-token={setting}"])
+    else:
+        move.start_source(variables={"ETCD_AUTH_TOKEN": setting})
+    move.etcd.enable_auth()
+    move.connect()
+
+    assert move.run(rehearse_migration(ACTOR, "old", "shop")) == DONE
+
+    lifetime = "8 hours" if is_flag else "5 minutes"
+    differences = str(summarize_migration(move.view)["differences"])
+    assert f"end after {lifetime} without use" in differences
+    assert move.cut_over() == DONE
+    options = Cluster.objects.get(name="shop").options
+    assert options.get("auth_token_ttl") == (28_800 if is_flag else None)
+
+
 def test_the_target_gets_limits_that_only_the_source_s_variables_set(move):
     move.start_source(
         flags=["--snapshot-count=50000", "--max-wals=500"],
