@@ -200,6 +200,14 @@ CASES = [
         | panel("cluster_issue", 1, code="no_space", **A),
     ),
     Case(
+        "EtcdpanelTooFewVoters",
+        5,
+        "a has fewer voters than it should.",
+        A | {"code": "fewer_voters"},
+        panel("cluster_issue", 1, code="fewer_voters", **A)
+        | panel("cluster_issue", 1, code="not_reachable", cluster="b"),
+    ),
+    Case(
         "EtcdpanelMemberDown",
         5,
         "m1 of a is not serving.",

@@ -165,6 +165,7 @@ class ClusterAdmin(ActionModelAdmin):
         "take_hands_off",
         "put_hands_on",
         "accept_ids",
+        page_link("cluster", _("Accept a smaller size…"), permissions=["change"]),
         "replace_lost",
         *action_links(CLUSTER_ACTIONS, per_member=False),
         "take_snapshots",

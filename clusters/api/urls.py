@@ -90,6 +90,7 @@ _ROUTES = [
         ("take-over/", cluster_takeover.TakeOverCluster, "take_over_cluster"),
         ("protection/", clusters.Protection, "protection"),
         ("accept-id/", clusters.AcceptId, "accept_id"),
+        ("accept-size/", clusters.AcceptSize, "accept_size"),
         ("credentials/", credentials.ClusterCredentials, "cluster_login"),
         ("applications/", applications.Applications, "applications"),
         ("ca/", certificates.Ca, "ca"),

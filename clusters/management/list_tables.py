@@ -85,7 +85,7 @@ def _cluster_row(cluster: ClusterRow) -> tuple[str, ...]:
     return (
         cluster.name,
         translate_code(get_state_word(cluster.verdict)),
-        f"{serving}/{cluster.size}",
+        f"{serving}/{cluster.expected_size}",
         " ".join(
             dict.fromkeys([_problem(cluster), *(w.what for w in cluster.warnings)])
         ).strip(),

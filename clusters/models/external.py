@@ -3,6 +3,7 @@
 from django.db import models
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.external.expected_size import ExpectedSize
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.settings import SECRET_FIELDS, ConnectionSettings
 from clusters.models.host import Host
@@ -43,6 +44,8 @@ class ExternalCluster(models.Model):
     allows_key_writes = models.BooleanField(_("writing keys allowed"), default=False)
     # core.external.members.ExternalMember entries
     listed_members = models.JSONField(default=list, editable=False)
+    # A core.external.expected_size.ExpectedSize
+    size_record = models.JSONField(default=dict, db_default={}, editable=False)
 
     class Meta:
         verbose_name = _("external cluster")
@@ -54,6 +57,12 @@ class ExternalCluster(models.Model):
     @property
     def members(self) -> tuple[ExternalMember, ...]:
         return tuple(map(ExternalMember.from_json, self.listed_members))
+
+    @property
+    def expected(self) -> ExpectedSize:
+        """Until a check stores one, the size is that of the last known members."""
+        voters = sum(bool(one.name) and not one.is_learner for one in self.members)
+        return ExpectedSize.from_json(self.size_record or {"size": voters})
 
     def to_settings(self) -> ConnectionSettings:
         """Return the settings; LoginLostError if the secret key has changed."""

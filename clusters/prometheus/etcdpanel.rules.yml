@@ -118,6 +118,15 @@ groups:
           summary: "{{ $labels.member }} of {{ $labels.cluster }} is not serving."
           description: The cluster's Members tab has the cause and the next step.
 
+      - alert: EtcdpanelTooFewVoters
+        expr: etcdpanel_cluster_issue{code="fewer_voters"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.cluster }} has fewer voters than it should."
+          description: Add the missing members, or accept the size on the cluster's page.
+
       - alert: EtcdpanelQuotaNearlyFull
         expr: |
           etcdpanel_cluster_database_size_bytes / etcdpanel_cluster_database_quota_bytes > 0.8

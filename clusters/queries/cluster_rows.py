@@ -66,7 +66,8 @@ class ClusterRow:
     """One cluster in a list. `is_held` means that its operation is paused.
 
     `unchecked` counts the voters of an external cluster that the panel has no endpoint
-    for; they are not among the `serving` ones.
+    for; they are not among the `serving` ones. Such a cluster should have
+    `missing_voters` more than its `size`.
     """
 
     name: str
@@ -93,12 +94,17 @@ class ClusterRow:
     is_managed: bool = True
     is_protected: bool = False
     unchecked: int = 0
+    missing_voters: int = 0
     operation_variant: str | None = None
     findings: tuple[FindingView, ...] = ()
 
     @property
     def is_repair_paused(self) -> bool:
         return self.hands_off
+
+    @property
+    def expected_size(self) -> int:
+        return self.size + self.missing_voters
 
     @property
     def export_format(self) -> str:
@@ -318,6 +324,7 @@ def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, An
         "is_managed": cluster.is_managed,
         "is_protected": cluster.is_protected,
         "unchecked": observed_facts(cluster).get("unchecked", 0),
+        "missing_voters": get_expected_size(cluster) - cluster.size,
         **_tls_fields(cluster),
     }
 
@@ -330,6 +337,11 @@ def _tls_fields(cluster: Cluster) -> dict[str, Any]:
     secure = [url.startswith("https://") for url in cluster.external.endpoints]
     state = ("on" if all(secure) else "mixed") if any(secure) else "off"
     return {"tls": any(secure), "tls_state": state}
+
+
+def get_expected_size(cluster: Cluster) -> int:
+    """Return how many voters it should have; an external cluster may have fewer."""
+    return max(cluster.size, observed_facts(cluster).get("expected_size", 0))
 
 
 def serving_count(cluster: Cluster) -> int | None:

@@ -32,6 +32,7 @@ _BY_COMMAND = {
     ),
     "certificate revoke": _SECURITY,
     "cluster accept-id": _CLUSTER,
+    "cluster accept-size": _CLUSTER,
     "cluster clone": CommandPage("cluster_clone", say("Clone…")),
     "cluster connect": CommandPage("cluster_connect", say("Add an existing cluster")),
     "cluster create": CommandPage("cluster_create", say("Create cluster")),

@@ -188,6 +188,11 @@ urlpatterns = [
     path(
         "clusters/<slug:name>/accept-id/", cluster_changes.accept_id, name="accept_id"
     ),
+    path(
+        "clusters/<slug:name>/accept-size/",
+        cluster_changes.accept_size,
+        name="accept_size",
+    ),
     path("hosts/<slug:name>/accept-engine/", hosts.accept_engine, name="accept_engine"),
     path("clusters/<slug:name>/snapshots/take/", snapshots.take, name="snapshot_take"),
     path(

@@ -41,6 +41,7 @@ row("disconnect/", form(OPERATOR, "cluster.disconnect", _HAND_OVER))
 row("take-over/", form(ADMIN, "cluster.take_over", {"confirm": "a"}),
     external=External.NO_CLUSTER)
 row("accept-id/", post(OPERATOR, "cluster.accept_id", prepare=given.other_id))
+row("accept-size/", post(OPERATOR, "cluster.accept_size", prepare=given.shrunk))
 row("repair-commands/", get(VIEWER))
 row("maintenance/",
     form(OPERATOR, "cluster.allow_maintenance", {"allowed": "on"},
@@ -65,6 +66,7 @@ row("disconnect/", get(VIEWER, external=External.NOT_MANAGED),
 row("take-over/", post(ADMIN, "cluster.take_over", {"confirm": "a"}),
     token=Token.REFUSED, external=External.NO_CLUSTER)
 row("accept-id/", post(OPERATOR, "cluster.accept_id", prepare=given.other_id))
+row("accept-size/", post(OPERATOR, "cluster.accept_size", prepare=given.shrunk))
 row("repair-commands/", get(VIEWER))
 row("maintenance/", get(VIEWER),
     put(OPERATOR, "cluster.allow_maintenance", {"allowed": True},

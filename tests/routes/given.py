@@ -198,6 +198,14 @@ def external(_values):
     return {"name": "external"}
 
 
+def shrunk(values):
+    found = external(values)
+    ExternalCluster.objects.update(size_record={"size": 3})
+    facts = {"voters": ["1"], "expected_size": 3}
+    Observation.keep("degraded", facts, cluster=Cluster.objects.get(name="external"))
+    return found
+
+
 def second_host(_values):
     builders.host_row("second")
     Host.objects.filter(name="docker").update(advertise_address="10.0.0.1")

@@ -50,7 +50,7 @@ CODES = {
 MAINTENANCE_COMMANDS = re.compile(r"compact|defragment|clear_alarms|free_space|lead")
 ALLOWED_COMMANDS = re.compile(
     r"(show|delete|disconnect|connect|snapshot|create|restore|take_over|drill)_cluster"
-    r"|accept_cluster_id|allow_(maintenance|key_writes)|schedule_snapshots"
+    r"|accept_cluster_(id|size)|allow_(maintenance|key_writes)|schedule_snapshots"
     r"|status|(analyze|(un)?protect)_cluster|set_maintenance_window|list_.*(?<!certificates)"
     r"|.*(connection|checkup|check_up|re(store|pair)_commands|client_access)"
     r"|(export|import|copy)_keys"  # tests/engine/keyspace/test_key_transfer.py

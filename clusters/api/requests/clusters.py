@@ -176,6 +176,18 @@ class AcceptIdBody(StrictSerializer):
     )
 
 
+class AcceptSizeBody(StrictSerializer):
+    """The size to accept."""
+
+    size = StrictIntegerField(
+        required=False,
+        min_value=1,
+        max_value=MAX_INTEGER,
+        help_text="The number of voters you last read. The request is refused if it "
+        "has changed since.",
+    )
+
+
 class CreateQuery(StrictSerializer):
     """Parameters for creating a cluster."""
 

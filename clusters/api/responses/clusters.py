@@ -206,6 +206,9 @@ class ClusterRowAnswer(Answer):
         "Voters of an external cluster that are not reachable from here. They count "
         "neither as serving nor as down."
     )
+    missing_voters = described(
+        "How many more voters than `size` an external cluster should have."
+    )
     operation = described("ID of the running operation, if any.")
     operation_variant = described("The `variant` of the running operation, if any.")
     is_held = described("The running operation is paused.")

@@ -20,6 +20,7 @@ from clusters.api.requests.base import NoQuery
 from clusters.api.requests.clusters import (
     MEMBER_SETTING_FIELDS,
     AcceptIdBody,
+    AcceptSizeBody,
     ChangeBody,
     ClusterListQuery,
     CreateBody,
@@ -246,4 +247,26 @@ class AcceptId(ClusterApiView):
         body = AcceptIdBody(data=request.data or {})
         body.is_valid(raise_exception=True)
         actions.accept_cluster_id(self.get_actor(), name, **body.validated_data)
+        return _cluster_response(self.get_actor(), name)
+
+
+class AcceptSize(ClusterApiView):
+    """Accept that an external cluster has fewer voters, or keeps its learners."""
+
+    @extend_schema(
+        operation_id="accept_cluster_size",
+        summary="Accept an external cluster's current voters and learners",
+        description="Ends `fewer_voters` and `unpromoted_learner`.",
+        request=AcceptSizeBody,
+        responses={
+            200: OpenApiResponse(
+                ClusterAnswer, "The cluster. Its health summary is from the last check."
+            )
+        },
+    )
+    def post(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        body = AcceptSizeBody(data=request.data or {})
+        body.is_valid(raise_exception=True)
+        actions.accept_cluster_size(self.get_actor(), name, **body.validated_data)
         return _cluster_response(self.get_actor(), name)

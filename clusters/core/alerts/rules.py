@@ -20,6 +20,7 @@ class RuleName(StrEnum):
     CLUSTER_UNREACHABLE = "cluster_unreachable"
     SOURCE_WRITTEN = "source_written"
     MEMBER_DOWN = "member_down"
+    FEWER_VOTERS = "fewer_voters"
     HOST_DOWN = "host_down"
     NETWORK_PARTITION = "network_partition"
     QUOTA_NEARLY_FULL = "quota_nearly_full"
@@ -127,6 +128,7 @@ _DEFAULTS = (
     _critical(RuleName.CLUSTER_UNREACHABLE, say("Cluster unreachable"), 30),
     _critical(RuleName.SOURCE_WRITTEN, say("Source written after cut-over"), 0),
     _warning(RuleName.MEMBER_DOWN, say("Member down"), _MINUTE),
+    _warning(RuleName.FEWER_VOTERS, say("Too few voters"), 5 * _MINUTE),
     _warning(RuleName.HOST_DOWN, say("Host down"), _MINUTE),
     _warning(RuleName.NETWORK_PARTITION, say("Network partition"), _MINUTE),
     _warning(

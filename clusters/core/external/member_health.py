@@ -43,6 +43,10 @@ class CheckedMember:
         return self.report is not None and self.report.serves
 
     @property
+    def has_started(self) -> bool:
+        return self.diagnosis.cause != NEVER_STARTED
+
+    @property
     def is_unchecked(self) -> bool:
         return self.diagnosis.cause == IssueCode.NOT_REACHABLE
 

@@ -4,7 +4,7 @@ The panel may reach only some members, so the summary claims only what it has se
 linearizable read proves a quorum; silence proves nothing.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from clusters.core.etcd.ids import as_hex
@@ -50,7 +50,8 @@ LOST_CREDENTIALS = HealthSummary(
 class ExternalCheckResult:
     """What one check found. `reports` are those of this cluster's members, by ID.
 
-    `name` is the cluster's name in the panel, if it is connected.
+    `name` is the cluster's name in the panel, if it is connected. Its owner has
+    accepted the learners whose IDs are in `intended_learners`.
     """
 
     known_id: int
@@ -59,6 +60,7 @@ class ExternalCheckResult:
     members: Sequence[CheckedMember]
     reports: Mapping[str, MemberReport]
     name: str = ""
+    intended_learners: Collection[str] = ()
 
     @property
     def is_proxied(self) -> bool:
@@ -74,6 +76,15 @@ class ExternalCheckResult:
     @property
     def voters(self) -> list[CheckedMember]:
         return [member for member in self.members if not member.is_learner]
+
+    @property
+    def started_voters(self) -> list[CheckedMember]:
+        return [member for member in self.voters if member.has_started]
+
+    @property
+    def shows_membership(self) -> bool:
+        """Whether `members` is the current list of one cluster that has a quorum."""
+        return bool(self.serving) and not self.sides
 
     @property
     def failing(self) -> list[CheckedMember]:
@@ -174,10 +185,14 @@ def summarize_external(
         return HealthSummary(
             state=state, what=what, why=why, do=do, code=code, notes=tuple(issues)
         )
+    # Beside too few voters, “2 of 2 members healthy” would mislead.
+    has_count = len(found.voters) > 1 and not any(
+        issue.code == IssueCode.FEWER_VOTERS for issue in issues
+    )
     return HealthSummary(
         state=ClusterState.DEGRADED,
         what=first.what,
-        why=join_sentences(what, why) if len(found.voters) > 1 else why,
+        why=join_sentences(what, why) if has_count else why,
         do=join_sentences(first.do, do),
         code=first.code.value,
         commands=first.commands,
@@ -303,16 +318,30 @@ def _describe_failing(failing: Sequence[CheckedMember]) -> Text:
     return join_sentences(*each)
 
 
+def describe_accepting(name: str, size: int) -> Text:
+    return say(
+        "If this is intended, accept the size: etcdpanel cluster accept-size {name} "
+        "--size {size}.",
+        name=name,
+        size=size,
+    )
+
+
 def _learner_issues(found: ExternalCheckResult) -> Iterator[HealthIssue]:
-    names = [member.name for member in found.members if member.is_learner]
-    if names and found.name:
+    accepted = found.intended_learners
+    learners = [m for m in found.members if m.is_learner and m.id not in accepted]
+    if learners and found.name:
+        names = [member.name for member in learners]
+        otherwise = say("Otherwise remove those that have never started.")
+        if all(member.has_started for member in learners):
+            otherwise = describe_accepting(found.name, len(found.started_voters))
         yield HealthIssue(
             code=IssueCode.LEARNER,
             what=say(
                 "Learners do not vote, so they add no fault tolerance: {names}.",
                 names=", ".join(names),
             ),
-            do=say("Unless that is intended, finish adding them."),
+            do=join_sentences(say("Finish adding them."), otherwise),
             commands=(repair_command(found.name),),
             is_threat=False,
         )

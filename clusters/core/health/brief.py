@@ -54,6 +54,7 @@ _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
     ),
     IssueCode.QUOTA_EXCEEDED: (say("The database exceeds its quota"), _FIX_SPACE),
     IssueCode.QUOTA_NEAR: (say("The database is nearly full"), _FIX_SPACE),
+    IssueCode.FEWER_VOTERS: (say("Too few voters"), say("Add the missing members")),
 }
 
 # Singular message, plural message and next step, most severe first.

@@ -118,6 +118,9 @@ class ClusterHealthFacts(TypedDict, total=False):
     members: dict[str, MemberHealthFacts]  # by member ID
     given_up: list[str]  # IDs of members that last ran with other data
     unchecked: int
+    voters: list[str]  # IDs of those that have started, if a quorum has listed them
+    expected_size: int  # 0 behind a gRPC proxy
+    left_out: list[str]  # silent endpoints that no member can have
     revision: int | None
     is_quota_known: bool
     metrics_at: float

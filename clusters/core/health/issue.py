@@ -22,6 +22,7 @@ class IssueCode(StrEnum):
     PARTITION = "partition"
     QUOTA_EXCEEDED = "quota_exceeded"
     QUOTA_NEAR = "quota_near"
+    FEWER_VOTERS = "fewer_voters"
     AUTH_ON = "auth_on"
     LEARNER = "unpromoted_learner"
     ENDPOINT_FAILING = "endpoint_failing"

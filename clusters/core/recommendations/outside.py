@@ -27,6 +27,13 @@ def external_candidates(situation: ClusterSituation) -> Iterator[RecommendedActi
             commands=(repair_command(situation.spec.name),),
             member=incident.member,
         )
+    elif situation.code == IssueCode.FEWER_VOTERS:
+        yield RecommendedAction(
+            offer=ActionKind.REPAIR_COMMANDS,
+            words=say("Add the missing members"),
+            does=say("Shows the steps to run on the machines."),
+            commands=situation.commands,
+        )
     elif situation.code == IssueCode.DIFFERS:
         yield RecommendedAction(
             offer=ActionKind.TYPE,

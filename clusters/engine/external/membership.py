@@ -4,6 +4,7 @@ from django.db import transaction
 
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.releases import Version
+from clusters.core.external.expected_size import ExpectedSize
 from clusters.core.external.survey import Survey
 from clusters.models import Cluster, ExternalCluster
 
@@ -37,3 +38,15 @@ def store_survey(cluster: Cluster, survey: Survey) -> None:
         ExternalCluster.objects.filter(pk=cluster.pk).update(listed_members=listed)
     vars(cluster).update(columns)
     cluster.external.listed_members = listed
+
+
+def store_expected_size(cluster: Cluster, expected: ExpectedSize) -> None:
+    """Store it, unless a user or another check has changed it since it was read."""
+    known, record = cluster.external.size_record, expected.as_json()
+    if record == known or not expected.size:
+        return
+    rows = ExternalCluster.objects.filter(pk=cluster.pk)
+    with transaction.atomic():
+        if rows.select_for_update().values_list("size_record").first() == (known,):
+            rows.update(size_record=record)
+            cluster.external.size_record = record

@@ -9,6 +9,7 @@ from django.utils import timezone
 from clusters.core.cluster_finding import build_warning
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.client_command import external_etcdctl
+from clusters.core.external.expected_size import ExpectedSize, find_size_issues
 from clusters.core.external.incidents import repair_command, track_given_up
 from clusters.core.external.member_health import check_members
 from clusters.core.external.member_urls import find_own_urls
@@ -32,7 +33,7 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine import wiring
-from clusters.engine.external.membership import store_survey
+from clusters.engine.external.membership import store_expected_size, store_survey
 from clusters.engine.external.survey import survey_cluster
 from clusters.engine.health import external_metrics, results
 from clusters.engine.health.compaction import is_compacted
@@ -70,6 +71,7 @@ def observe_external(
         )
         members = survey.members or known
         scraped = external_metrics.read_if_due(etcd, members, survey.reports, start)
+    expected = cluster.external.expected  # of the members before this survey
     store_survey(cluster, survey)
     reports = {
         key: replace(report, quota=report.quota or scraped.quotas.get(key, 0))
@@ -82,8 +84,11 @@ def observe_external(
         members=check_members(survey, members, reports, scraped.connected),
         reports=reports,
         name=cluster.name,
+        intended_learners=expected.learners,
     )
-    result = _evaluate(cluster, start, settings, found)
+    expected = expected.advance(found, start.time)
+    store_expected_size(cluster, expected)
+    result = _evaluate(cluster, start, settings, found, expected)
     result.observation.cluster_facts["metrics_at"] = scraped.time
     result.observation.cluster_facts.update(
         link_facts(scraped.broken_links, start.previous)
@@ -113,6 +118,7 @@ def _evaluate(
     start: CheckStart,
     settings: ConnectionSettings,
     found: ExternalCheckResult,
+    expected: ExpectedSize,
 ) -> CheckResult:
     spec, now = cluster.to_spec(), timezone.now().isoformat()
     serving = [report for report in found.reports.values() if report.serves]
@@ -125,7 +131,11 @@ def _evaluate(
     divergence = divergence._replace(positions=name_positions(unequal, names))
     differences = _divergence_issues(settings, found, divergence)
     issues = most_severe_first(
-        [*_find_issues(spec, settings, found, reached), *differences]
+        [
+            *_find_issues(spec, settings, found, reached),
+            *differences,
+            *find_size_issues(found, expected),
+        ]
     )
     summary = summarize_external(found, issues)
     space = get_space_usage(spec, {k: r for k, r in found.reports.items() if r.version})
@@ -133,6 +143,9 @@ def _evaluate(
         "brief": build_external_brief(summary, found, issues).as_json(),
         "serving": found.serving,
         "unchecked": sum(member.is_unchecked for member in found.voters),
+        "voters": sorted(m.id for m in found.started_voters if found.shows_membership),
+        "expected_size": 0 if found.is_proxied else expected.size,
+        "left_out": [answer.url for answer in found.left_out],
         "db_size": max((report.db_size for report in serving), default=0) or None,
         "space": asdict(space) if space else None,
         "is_compacted": is_compacted(cluster, space, revision),

@@ -27,6 +27,7 @@ _CONDITIONS = {
     ),
     RuleName.MEMBER_DOWN: gettext_noop("A member is not serving."),
     RuleName.HOST_DOWN: gettext_noop("A host with members cannot be used."),
+    RuleName.FEWER_VOTERS: gettext_noop("An external cluster has lost voters."),
     RuleName.NETWORK_PARTITION: gettext_noop("Some members cannot reach each other."),
     RuleName.QUOTA_NEARLY_FULL: gettext_noop(
         "A database has reached the threshold, as a share of its quota."

@@ -9,11 +9,12 @@ from clusters.core.etcd.access import Endpoint
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.etcd.releases import Version
 from clusters.core.etcd.topology import failures_left, failures_survived, quorum
+from clusters.core.external.member_health import NEVER_STARTED
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.network.urls import is_loopback
 from clusters.core.plan.discovery import get_discovery_target
 from clusters.core.recommendations.action import OVERRIDING_ACTIONS
-from clusters.core.spec import ANY_ADDRESS, ClusterSpec, HostKind, OldData
+from clusters.core.spec import ANY_ADDRESS, ClusterSpec, HostKind, OldData, Role
 from clusters.core.text import say
 from clusters.core.tls.client_files import etcdctl_command
 from clusters.models import Cluster
@@ -132,6 +133,11 @@ class ClusterPage(ClusterRow):
     @property
     def is_store(self) -> bool:
         return bool(self.serves)
+
+    @property
+    def started_voters(self) -> int:
+        voters = (one for one in self.members if one.role == Role.VOTER)
+        return sum(one.cause != NEVER_STARTED for one in voters)
 
     @property
     def discovery(self) -> DiscoveryView:

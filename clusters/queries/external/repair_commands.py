@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import chain
 from typing import Any
 
 from clusters.core.backups.choice import Choice, list_newest
@@ -129,7 +130,20 @@ class RepairPlanner:
             stored = rows.values_list("manifest__external", flat=True)
             former = (m for one in stored for m in recorded_members(one or {}))
             members = with_former(members, former)
-        return {s.name: m for s, m in zip(member_specs(members), members, strict=True)}
+        named = {s.name: m for s, m in zip(member_specs(members), members, strict=True)}
+        # Without a record of a missing voter, its endpoint stands for its machine.
+        urls = {url for one in members for url in (one.endpoint, *one.client_urls)}
+        spare = self._facts.get("left_out", ()) if self._lacks_voters else ()
+        return named | {
+            url: ExternalMember(id="", name="", endpoint=url)
+            for url in spare
+            if url not in urls and all(one.name for one in members)
+        }
+
+    @property
+    def _lacks_voters(self) -> bool:
+        voters = self._facts.get("voters", ())
+        return self.serves and 0 < len(voters) < self._facts.get("expected_size", 0)
 
     def summarize(self, members: Sequence[str], keep: str = "") -> IncidentSummary:
         """Describe the incident without building steps; ignore an invalid choice."""
@@ -219,7 +233,9 @@ class RepairPlanner:
             for name, one in self._members.items()
             if (one.is_learner if one.id in self._checked else name in self._left_out)
         )
-        return next(map(self._incident_of, unfinished), None)
+        former = (n for n, one in self._members.items() if one.id not in self._checked)
+        missing = chain(unfinished, former if self._lacks_voters else ())
+        return next(map(self._incident_of, missing), None)
 
     @cached_property
     def _left_out(self) -> dict[str, ExternalMember]:
@@ -227,11 +243,11 @@ class RepairPlanner:
         used = {one.endpoint for one in self._members.values()}
         spare = set(self._connection.endpoints) - used
         former = ((n, m) for n, m in self._members.items() if m.id not in self._checked)
-        return {name: one for name, one in former if spare & {*one.client_urls}}
+        return {n: m for n, m in former if not m.id or spare & {*m.client_urls}}
 
     def _find_name(self, wanted: str) -> str:
         for name, member in self._members.items():
-            if wanted == name or wanted.lower() == member.id:
+            if wanted == name or (member.id and wanted.lower() == member.id):
                 return name
         text = say("Choose one of: {names}.", names=", ".join(self._members))
         raise field_error("member", "invalid", text)
@@ -246,6 +262,14 @@ class RepairPlanner:
         return Incident(kind, name, member.id)
 
     def _without_incident(self) -> Procedure:
+        if self._lacks_voters:
+            unknown = say(
+                "The panel does not know the machine of the missing member. Add its "
+                "endpoint with “etcdpanel cluster set-connection {name}”, and get "
+                "these steps again.",
+                name=self._cluster.name,
+            )
+            return Procedure((unknown,))
         text = say(
             "The last health check shows nothing that these commands repair. For the "
             "next step, see the cluster's page or “etcdpanel cluster show {name}”.",
@@ -266,16 +290,19 @@ class RepairPlanner:
         return plan._replace(notes=(*map(Text.from_json, told), *plan.notes))
 
     def _read_all_members(self) -> RepairSource:
-        return replace(self._read_source(), members=list(self._members.values()))
+        return replace(
+            self._read_source(), members=[m for m in self._members.values() if m.id]
+        )
 
     def _for_member(self, incident: Incident, target: RestoreTarget) -> Procedure:
         ids = {*self._checked, incident.member_id}
-        members = [one for one in self._members.values() if one.id in ids]
+        members = [one for one in self._members.values() if one.id and one.id in ids]
         source = replace(self._read_source(), members=members)
         if not (is_listed := incident.member_id in self._checked):
             chosen = {incident.member: self._members[incident.member]}
             source = replace(source, left_out=self._left_out | chosen)
-        plan = replace_member(source, target, incident.member_id, is_listed=is_listed)
+        wanted = incident.member_id or incident.member
+        plan = replace_member(source, target, wanted, is_listed=is_listed)
         notes = list(plan.notes)
         if incident.kind == IncidentKind.NOT_JOINED:
             notes.append(

@@ -24,7 +24,11 @@ from clusters.core.spec import LOOPBACK
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster
 from clusters.queries.advisory import report_advisory
-from clusters.queries.cluster_rows import find_cluster, observed_facts
+from clusters.queries.cluster_rows import (
+    find_cluster,
+    get_expected_size,
+    observed_facts,
+)
 from clusters.queries.migration.differences import (
     load_source_settings,
     warn_of_other_flags,
@@ -63,7 +67,9 @@ def target_request(source: Cluster, name: str, version: str = "") -> ClusterRequ
     has_tls = _has_tls(source)
     return new_cluster_request(
         name=name,
-        size=next((size for size in SIZES if size >= source.size), max(SIZES)),
+        size=next(
+            (size for size in SIZES if size >= get_expected_size(source)), max(SIZES)
+        ),
         version=version,
         options=with_inherited_defaults(options, has_tls=has_tls),
         tls=has_tls,

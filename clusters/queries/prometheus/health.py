@@ -7,7 +7,7 @@ from prometheus_client.core import Metric
 from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.status import ClusterState
 from clusters.models import Cluster, Operation
-from clusters.queries.cluster_rows import fresh_facts, serving_count
+from clusters.queries.cluster_rows import fresh_facts, get_expected_size, serving_count
 from clusters.queries.health.cluster_warnings import cluster_findings
 from clusters.queries.prometheus.gauges import gauge
 
@@ -70,6 +70,12 @@ def _state_metrics(
         "Number of voting members.",
         ["cluster"],
         ((c.name, c.size) for c in clusters),
+    )
+    yield gauge(
+        "cluster_members_expected",
+        "Number of voting members that the cluster should have.",
+        ["cluster"],
+        ((c.name, get_expected_size(c)) for c in clusters),
     )
     yield gauge(
         "cluster_members_serving",

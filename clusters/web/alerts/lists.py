@@ -34,7 +34,7 @@ _GROUPS = {
 _CAUSES = {
     *(RuleName.HOST_DOWN, RuleName.NO_QUORUM, RuleName.CLUSTER_UNREACHABLE),
     *(RuleName.NETWORK_PARTITION, RuleName.SLOW_DISK, RuleName.WRITES_REFUSED),
-    *(RuleName.DATA_AT_RISK, RuleName.NEEDS_ATTENTION),
+    *(RuleName.DATA_AT_RISK, RuleName.NEEDS_ATTENTION, RuleName.FEWER_VOTERS),
 }
 
 

@@ -25,6 +25,7 @@ from clusters.core.errors import (
     Problem,
     SpecError,
 )
+from clusters.core.external.expected_size import describe_accepted
 from clusters.core.text import say
 from clusters.form_edits import Edit, Stored
 from clusters.models.guards.protection import describe_protection, require_unprotected
@@ -129,6 +130,16 @@ def accept_id(request: HttpRequest, name: str) -> HttpResponse:
     messages.success(
         request, message.replace("{id}", accepted.etcd_id).replace("{name}", name)
     )
+    return redirect("cluster", name=name)
+
+
+@require_POST
+@handle_panel_errors
+def accept_size(request: HttpRequest, name: str) -> HttpResponse:
+    """Accept the voters and learners that an external cluster now has."""
+    shown = parse_number(request.POST["size"]) if "size" in request.POST else None
+    size = actions.accept_cluster_size(get_actor(request), name, size=shown)
+    messages.success(request, translate(describe_accepted(name, size)))
     return redirect("cluster", name=name)
 
 

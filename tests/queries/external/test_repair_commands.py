@@ -98,7 +98,7 @@ def test_restore_commands_take_the_remaining_members(backup, admin_client):
 
 def test_a_former_member_is_added_and_never_restarted(backup):
     check_with("a", answers_of(NAMES[:2], serving=2))
-    assert repair_commands("a").steps == ()
+    assert repair_commands("a").member == "cp3"
     found = repair_commands("a", installer="debian", members=["cp3"])
     assert (found.incident, step_names(found)) == (
         "not_joined",
@@ -265,7 +265,10 @@ def test_a_learner_at_a_new_address_is_added_again_and_not_restarted(backup):
     new = {"id": 5, "name": "", "peer_urls": ("http://new:2380",), "client_urls": ()}
     check_with("a", with_last_member(answers_of(NAMES, 2), is_learner=True, **new))
     found = repair_commands("a")
-    assert step_names(found) == f"{INSPECTION} remove add-1 start-1 promote-1 check"
+    assert (
+        step_names(found)
+        == f"{INSPECTION} remove add-1 start-1 promote-1 connection check"
+    )
     assert "--peer-urls=http://new:2380 " in str(found.steps)
 
 

@@ -15,6 +15,7 @@ from tests.scenarios.alerts.clusters import (
 from tests.scenarios.alerts.on_call import change_rule
 from tests.scenarios.panels import ports
 from tests.support import dependencies
+from tests.up.panels import until
 
 
 def test_a_lost_quorum_is_one_alert(panel, on_call, name):
@@ -46,6 +47,21 @@ def test_an_external_cluster_is_unreachable(panel, on_call, name, tmp_path):
         etcd.members[0].start()
         on_call.await_resolved(alert)
     assert alert["severity"] == "critical"
+
+
+def test_a_removed_voter_alerts_until_the_size_is_accepted(
+    panel, on_call, name, tmp_path
+):
+    with external(panel, name, tmp_path, size=3) as etcd:
+        rows = [row.split(", ") for row in etcd.etcdctl("member", "list").splitlines()]
+        (key,) = (row[0] for row in rows if row[2] == etcd.members[2].name)
+        etcd.members[2].kill()
+        until(lambda: etcd.succeeds("member", "remove", key))
+        alert = on_call.await_firing("fewer_voters", name, f"/clusters/{name}/")
+        status, answer = panel.ask("POST", f"/clusters/{name}/accept-size/", {})
+        assert (status, answer["verdict"]["state"]) == (200, "healthy")
+        on_call.await_resolved(alert)
+    assert alert["cause"] == "The cluster has only 2 of its 3 voters."
 
 
 def test_a_full_database_refuses_writes(panel, on_call, name):

@@ -49,9 +49,8 @@ class PanelOperator(Operator):
 
     def rejoin(self, member):
         """Ask the panel again before the promotion, as after an interruption."""
-        notes = self.await_step(None)["verdict"]["notes"]
-        command = f"etcdpanel cluster repair-commands {self.name}"
-        assert [command] in [note["commands"] for note in notes]
+        verdict = self.await_step("Add the missing members")["verdict"]
+        assert verdict["commands"] == [f"etcdpanel cluster repair-commands {self.name}"]
         self.show("not_joined")
         assert self.add(1) is member
         self.panel.await_check(self.name, have_all_started)

@@ -81,8 +81,11 @@ class ExternalEtcd:
         assert done.returncode == 0, done.stderr
         return done.stdout
 
+    def succeeds(self, *arguments: str) -> bool:
+        return self._run(*arguments).returncode == 0
+
     def wait_healthy(self) -> None:
-        until(lambda: self._run("endpoint", "health").returncode == 0)
+        until(lambda: self.succeeds("endpoint", "health"))
 
     def enable_auth(self) -> None:
         self.etcdctl("user", "add", f"root:{ROOT_PASSWORD}")

@@ -40,10 +40,13 @@ ISSUE_RULES = {
     IssueCode.OTHER_ID: RuleName.DATA_AT_RISK,
     IssueCode.FOREIGN_PROCESS: RuleName.DATA_AT_RISK,
     IssueCode.PARTITION: RuleName.NETWORK_PARTITION,
+    IssueCode.FEWER_VOTERS: RuleName.FEWER_VOTERS,
 }
 _AVAILABILITY_RULES = (RuleName.NO_QUORUM, RuleName.CLUSTER_UNREACHABLE)
 # Only a cluster that serves shows whether these problems still exist.
 _SERVING_RULES = (RuleName.MEMBER_DOWN, *dict.fromkeys(ISSUE_RULES.values()))
+# A repair ends these before it has added the members again.
+_REPAIRED_RULES = (*_AVAILABILITY_RULES, RuleName.DATA_AT_RISK)
 _CLUSTER_RULES = (*_AVAILABILITY_RULES, *_SERVING_RULES)
 RULES = (*_CLUSTER_RULES, RuleName.HOST_DOWN)
 _UNCHECKED = "unchecked"
@@ -90,11 +93,45 @@ def _report_cluster(
         context.findings.mark(Absence.SUPPRESSED, cluster.scope, *_SERVING_RULES)
         _report_unavailable(context, cluster, hosts)
     _report_issues(context, cluster)
+    _keep_repair_open(context, cluster)
     is_reported_as_a_whole = not cluster.is_serving and context.is_enabled(
         _availability_rule(cluster)
     )
     if not is_reported_as_a_whole:
         _report_members(context, cluster, hosts)
+
+
+def _keep_repair_open(context: Context, cluster: ObservedCluster) -> None:
+    """Keep an outage's alerts from resolving as if all were well, while voters lack."""
+    rule, findings = RuleName.FEWER_VOTERS, context.findings
+    if cluster.row.is_managed or not (cluster.is_serving and context.is_enabled(rule)):
+        return
+    if not cluster.facts.get("voters") and cluster.state == ClusterState.DEGRADED:
+        findings.mark(Absence.SUPPRESSED, cluster.scope, rule)  # two clusters answer
+    if IssueCode.FEWER_VOTERS not in (issues := find_issues(cluster.row)):
+        return
+    own = AlertKey(rule, f"{cluster.scope}/{IssueCode.FEWER_VOTERS}")
+    if _hand_over(context, cluster, issues[IssueCode.FEWER_VOTERS][0]) and (
+        found := findings.conditions.get(own)
+    ):
+        findings.conditions[own] = replace(found, hold_seconds=0)
+
+
+def _hand_over(context: Context, cluster: ObservedCluster, cause: Text) -> bool:
+    """Keep the alerts of removed members; return whether one of the whole has ended."""
+    findings, has_ended = context.findings, False
+    listed = {voter.name for voter in cluster.voters}
+    for key in context.ongoing:
+        scope, _, detail = key.key.partition("/")
+        if scope != cluster.scope or findings.get(key) != Absence.CLEAR:
+            continue
+        if key.rule == RuleName.MEMBER_DOWN and detail not in listed:
+            findings.mark(Absence.SUPPRESSED, key.key, RuleName.MEMBER_DOWN)
+        elif key.rule in _REPAIRED_RULES:
+            reason = say("The alert about too few voters reports it from now on.")
+            findings.end(key, join_sentences(cause, reason))
+            has_ended = True
+    return has_ended
 
 
 def _report_members(

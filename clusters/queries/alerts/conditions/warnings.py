@@ -80,10 +80,16 @@ _STORAGE_RULES = {
 }
 _BACKUP_CODES = ("backup_failed", "backup_lost", "backup_overdue")
 _ISSUE_CODES = (IssueCode.DEFINITION_OUTDATED, IssueCode.AUTH_ON)
+# What a forgotten repair of an external cluster leaves behind.
+_REPAIR_CODES = (IssueCode.LEARNER, IssueCode.ENDPOINT_FAILING)
 # An operation causes these for a while.
 _DRIFT_CODES = ("unknown_members", "no_restart")
-# It takes over from the alert `host_down`, which ends with the recovery or delete.
-_HOLD_SECONDS = {superseded.UNREACHABLE: 0}
+_HOLD_SECONDS: dict[str, int] = {
+    # It takes over from the alert `host_down`, which ends with the recovery or delete.
+    superseded.UNREACHABLE: 0,
+    # A learner may need long to catch up.
+    IssueCode.LEARNER: 3600,
+}
 
 # In the other states, the alert of the outage covers the missing backups.
 _NO_OUTAGE = {*SERVING_STATES, ClusterState.STOPPED}
@@ -305,17 +311,24 @@ def _report_issues(context: Context, cluster: Cluster) -> None:
             ),
         )
     state, operation = context.state_of(cluster), context.running.get(cluster.name)
-    for code in (*_ISSUE_CODES, *_DRIFT_CODES):
+    is_short = IssueCode.FEWER_VOTERS in issues and context.is_enabled(
+        RuleName.FEWER_VOTERS
+    )
+    for code in (*_ISSUE_CODES, *_DRIFT_CODES, *_REPAIR_CODES):
         is_known = state in SERVING_STATES and not (
             code in _DRIFT_CODES and operation is not None
         )
         if not is_known:
             context.findings.mark(Absence.UNKNOWN, f"{cluster.pk}/{code}", _ATTENTION)
+        elif code in issues and code in _REPAIR_CODES and is_short:
+            key = f"{cluster.pk}/{code}"
+            context.findings.mark(Absence.SUPPRESSED, key, _ATTENTION)
         elif code in issues:
             condition = cluster_condition(
                 _ATTENTION, cluster, issues[code], detail=code
             )
-            context.findings.add(condition)
+            hold = _HOLD_SECONDS.get(code)
+            context.findings.add(replace(condition, hold_seconds=hold))
 
 
 def _superseded_without_cluster() -> Iterator[Condition]:
