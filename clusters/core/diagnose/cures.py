@@ -14,6 +14,7 @@ from clusters.core.diagnose.option_syntax import (
 )
 from clusters.core.diagnose.report import Report
 from clusters.core.etcd.etcdctl_line import EtcdctlLine
+from clusters.core.etcd.password_prompt import ASK_MISSING_PASSWORD
 from clusters.core.external.etcdctl_flags import FLAGS, variable_name
 from clusters.core.external.examination_rules import can_be_endpoint
 from clusters.core.health.issue import IssueCode
@@ -124,6 +125,8 @@ class Cures:
                 f'  then {etcdctl} lease revoke -- "$id"; fi\n'
                 "done"
             )
+            if "--user" in self._list_flags():
+                loop = f"{ASK_MISSING_PASSWORD} &&\n{loop}"
             text = say(
                 "Once that client is stopped, revoke the leases of {ttl} seconds that "
                 "hold no key. A client that still uses one must grant a new one.",

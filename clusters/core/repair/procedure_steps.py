@@ -9,11 +9,13 @@ from shlex import quote
 
 from clusters.core.etcd.releases import Version
 from clusters.core.repair.manual_steps import ManualStep, Script, as_word
-from clusters.core.repair.repair_machines import Machines
+from clusters.core.repair.repair_machines import NO_MOVES, Machines, Moves, url_variable
 from clusters.core.repair.restore_targets import STOPPED_POD
 from clusters.core.text import NOTHING, Text, join_sentences, say
 
 COPIES = "copies"
+# The step that promotes a learner whose ID is known
+PROMOTE_LISTED = "promote"
 _FIRST_WITH_LEARNERS = Version(3, 4, 0)
 _FIND_DATA = "find / -path /proc -prune -o -path '*/member/snap/db' -print"
 _SETTINGS = "data.dir|wal.dir|config.file|force.new.cluster|EnvironmentFile|path:"
@@ -33,14 +35,43 @@ def ask_step(machines: Machines, text: Text) -> ManualStep:
     return ManualStep("ask", say("Ask every member whether it serves"), text, (script,))
 
 
-def check_step(machines: Machines) -> ManualStep:
+def check_step(machines: Machines, joined: Sequence[str] = ()) -> ManualStep:
     text = say(
         "Every member must serve, and all in one cluster. Once you no longer need "
         "them, delete the copies and the folders named before-…: they contain all keys "
         "and secrets."
     )
-    script = Script("", machines.format_command("diagnose"))
-    return ManualStep("check", say("Check the cluster"), text, (script,))
+    command = machines.format_command("diagnose", moves=machines.find_moves(joined))
+    return ManualStep("check", say("Check the cluster"), text, (Script("", command),))
+
+
+def login_steps(machines: Machines) -> Iterator[ManualStep]:
+    """Yield the credentials for steps that need no data directory."""
+    if lines := machines.format_login():
+        text = say("Correct any paths. A password is asked for once, and not shown.")
+        yield ManualStep(
+            "login", say("Set the credentials"), text, (Script("", lines),)
+        )
+
+
+def connection_steps(
+    machines: Machines, endpoints: Sequence[str], moves: Moves = NO_MOVES
+) -> Iterator[ManualStep]:
+    """Yield the step that gives the panel these endpoints, if they may be new."""
+    source = machines.source
+    may_differ = {*endpoints} != {*source.endpoints} or moves.keys() & {*endpoints}
+    if source.cluster and may_differ:
+        yield ManualStep(
+            "connection",
+            say("Give the panel the new address"),
+            say(
+                "Skip this if no address has changed. The panel checks only its own "
+                "endpoints, and needs the key and the password again for a new one. "
+                "Correct any paths. If it uses metrics URLs, also give each with "
+                "--metrics-url."
+            ),
+            (Script("", machines.format_set_connection(endpoints, moves)),),
+        )
 
 
 def look_steps(
@@ -73,7 +104,7 @@ def look_steps(
             *(Script(name, settings[0]) for name in others),
         ),
     )
-    own = "\n".join(machines.list_exports() + [f"mkdir -m 700 {COPIES}"] * has_copies)
+    own = machines.format_login(*[f"mkdir -m 700 {COPIES}"] * has_copies)
     yield ManualStep(
         "setup",
         say("Set the data directory and the credentials"),
@@ -83,7 +114,8 @@ def look_steps(
             "container, use the volume's path on the host. If etcd has a --wal-dir, "
             "stop it, move that folder to $DATA/member/wal, and remove the setting. "
             "etcdctl takes its certificates and login from the ETCDCTL_* variables, "
-            "whose paths may need correcting too."
+            "whose paths may need correcting too. A password is asked for once, and "
+            "not shown."
         ),
         (
             *(Script(n, f"export DATA={machines.format_data_dir(n)}") for n in names),
@@ -171,6 +203,7 @@ def join_steps(
     version = Version.parse(machines.source.version) or _FIRST_WITH_LEARNERS
     has_learners, voters = version >= _FIRST_WITH_LEARNERS, list(voters)
     first = _KUBEADM_JOIN if machines.installer.is_static_pod else NOTHING
+    moves = machines.find_moves(names)
     for number, name in enumerate(names, 1):
         flags = (
             f"{'--learner ' * has_learners}--peer-urls={machines.format_peers(name)}"
@@ -181,14 +214,19 @@ def join_steps(
             "once the member is added, rename its old data; skip that on a machine "
             "without data. On a new machine, first install etcd with its settings and "
             "certificates, but do not start it. If its address has changed, correct "
-            "the URL."
+            "each URL of it here. The later steps then use the new address."
+        )
+        urls = machines.find_client_urls(name)[:1]
+        lines = (
+            *(f"{url_variable(number)}={quote(url)}" for url in urls),
+            machines.format_etcdctl(machines.list_urls(voters), *add, moves=moves),
         )
         yield ManualStep(
             f"add-{number}",
             say("Add {name} again", name=name),
             join_sentences(first, machines.describe_unknown(name), text),
             (
-                Script("", machines.format_etcdctl(machines.list_urls(voters), *add)),
+                Script("", "\n".join(lines)),
                 Script(name, format_set_aside(folder)),
             ),
         )
@@ -199,8 +237,9 @@ def join_steps(
             start_scripts(machines, [name]),
         )
         if has_learners:
-            yield promote_step(machines, name, voters, f"promote-{number}")
+            yield promote_step(machines, name, voters, f"promote-{number}", moves)
         voters.append(name)
+    yield from connection_steps(machines, machines.source.endpoints, moves)
 
 
 def format_set_aside(folder: str) -> str:
@@ -208,14 +247,23 @@ def format_set_aside(folder: str) -> str:
 
 
 def promote_step(
-    machines: Machines, name: str, voters: Sequence[str], step: str = "promote"
+    machines: Machines,
+    name: str,
+    voters: Sequence[str],
+    step: str,
+    moves: Moves = NO_MOVES,
 ) -> ManualStep:
-    urls, peers = machines.list_urls(voters), machines.members[name].peer_urls
-    peer = quote(peers[0]) if peers else '"${PEER_URLS%%,*}"'
-    listing = machines.format_etcdctl(urls, "member list")
+    """Promote a learner, which is found by its name: its address may have changed."""
+    urls, member = machines.list_urls(voters), machines.members[name]
+    listing = machines.format_etcdctl(urls, "member list", moves=moves)
+    search = f"grep -F ', started, '{machines.format_name(name)}', '"
+    find = f"id=$({listing} |\n  {search} | cut -d, -f1)"
+    if step == PROMOTE_LISTED:
+        find = f"id={quote(member.id)}"
+    promote = 'member promote "${id:?The member has not started yet.}"'
     # With authentication, a follower may forward a promotion without its user.
-    tries = (machines.format_etcdctl([url], 'member promote "$id"') for url in urls)
-    text = f"id=$({listing} |\n  grep -Fw {peer} | cut -d, -f1)\n" + " ||\n".join(tries)
+    tries = (machines.format_etcdctl([url], promote, moves=moves) for url in urls)
+    text = f"{find}\n" + " ||\n".join(tries)
     return ManualStep(
         step,
         say("Promote {name}", name=name),

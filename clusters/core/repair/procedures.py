@@ -73,11 +73,17 @@ def _list_member_steps(
     source, member = machines.source, machines.members[name]
     answers = member.id in source.answering
     if member.is_learner and member.name and machines.has_scripts:
-        promote = steps.promote_step(machines, name, others)
+        promote = steps.promote_step(machines, name, others, steps.PROMOTE_LISTED)
         # A learner checks no password, so it can run without being seen.
         unseen = say("If this succeeds, skip the other steps.")
+        endpoints = machines.list_current_endpoints(name)
+        connection = list(steps.connection_steps(machines, endpoints))
+        if connection:
+            unseen = say("If this succeeds, end after the next step.")
         text = promote.description if answers else unseen
+        yield from steps.login_steps(machines)
         yield replace(promote, description=text)
+        yield from (replace(one, name="connection-listed") for one in connection)
         if answers:
             return
     if not others or (answers and len(others) == 1):
@@ -95,7 +101,7 @@ def _list_member_steps(
         yield from [_restart_step(machines, name)] if may_restart else ()
         yield from _replace_member(machines, name, others, is_listed=is_listed)
         yield from _clear_alarms(machines, name, others)
-        yield steps.check_step(machines)
+        yield steps.check_step(machines, [name])
     else:
         own = own_procedures.member_steps
         yield from own(machines.installer, name, may_restart=may_restart)
@@ -175,7 +181,11 @@ def _clear_alarms(
     machines: Machines, name: str, others: Sequence[str]
 ) -> Iterator[ManualStep]:
     if machines.source.is_full:
-        command = "defrag --command-timeout=10m"
+        command = machines.format_etcdctl(
+            machines.list_urls([name]),
+            "defrag --command-timeout=10m",
+            moves=machines.find_moves([name]),
+        )
         yield ManualStep(
             "defragment",
             say("Defragment {name}", name=name),
@@ -183,7 +193,7 @@ def _clear_alarms(
                 "It has missed the defragmentation of the others, so the next write "
                 "would raise NOSPACE again. First free the space on them."
             ),
-            (Script("", machines.format_etcdctl(machines.list_urls([name]), command)),),
+            (Script("", command),),
         )
     if machines.source.is_full or machines.source.damaged:
         text = say("The alarm outlasts its member. First replace every damaged member.")
@@ -258,7 +268,7 @@ def restore_quorum(
         found += [] if keep else [_start_majority_step(machines)]
         section = say("Restore the data")
         found += (replace(s, section=section) for s in _restore(machines, onto, others))
-        found.append(steps.check_step(machines))
+        found.append(steps.check_step(machines, others))
     else:
         installer = machines.installer
         found += own_procedures.quorum_steps(installer, onto, ", ".join(others))

@@ -2,11 +2,12 @@
 
 import re
 import shlex
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from urllib.parse import urlsplit
 
 from clusters.core.errors import field_error
+from clusters.core.etcd.password_prompt import ASK_PASSWORD
 from clusters.core.external.etcdctl_flags import variable_name
 from clusters.core.external.members import ExternalMember, member_specs
 from clusters.core.external.snapshots import OPENSHIFT, is_behind_proxy
@@ -24,6 +25,21 @@ _CREDENTIALS = ("--cacert", "--cert", "--key", "--user")
 _ASK_NAME = '"${MEMBER_NAME:?Set it to the --name of this member.}"'
 _ASK_PEERS = '"${PEER_URLS:?}"'
 _URL = re.compile(r"https?://[\w.:\[\]%-]+/?", re.ASCII)
+
+# By a member's old client URL: shell text that expands to the one that it has now.
+Moves = Mapping[str, str]
+NO_MOVES: Moves = frozendict()
+
+
+def url_variable(number: int) -> str:
+    """Return the variable with the client URL of the member that joins as `number`."""
+    return f"CLIENT_URL_{number}"
+
+
+def _format_urls(urls: Sequence[str], moves: Moves) -> str:
+    if moves.keys().isdisjoint(urls):
+        return shlex.quote(",".join(urls))
+    return ",".join(moves.get(url) or shlex.quote(url) for url in urls)
 
 
 def _list_hosts(member: ExternalMember) -> list[str]:
@@ -168,26 +184,74 @@ class Machines:
         parts = self._target.data_dir.split(NAME_PLACEHOLDER)
         return word.join(part and shlex.quote(part) for part in parts)
 
-    def list_exports(self) -> list[str]:
+    @property
+    def _flags(self) -> dict[str, str]:
+        words = (word.partition("=") for word in shlex.split(self.source.connection))
+        return {flag: value for flag, _, value in words}
+
+    @property
+    def user(self) -> str:
+        return self._flags.get("--user", "")
+
+    def format_login(self, *more: str) -> str:
         """Return the lines that give etcdctl the connection's credentials."""
-        flags = (word.partition("=") for word in shlex.split(self.source.connection))
-        return [
+        exports = (
             f"export {variable_name(flag)}={shlex.quote(value)}"
-            for flag, _, value in flags
+            for flag, value in self._flags.items()
             if flag in _CREDENTIALS
-        ]
+        )
+        return "\n".join([*exports, *more, *[ASK_PASSWORD] * bool(self.user)])
+
+    def find_client_urls(self, name: str) -> list[str]:
+        """Return where a member that is added again was, its endpoint first."""
+        spare = self._list_spare()
+        urls = self._list_all_urls([name]) or (spare if len(spare) == 1 else [])
+        return sorted(urls, key=lambda url: url not in self.source.endpoints)
+
+    def find_moves(self, names: Sequence[str]) -> Moves:
+        """Let the members that join in this order have other addresses afterwards."""
+        return {
+            url: f'"${{{url_variable(number)}:-{url}}}"'
+            for number, name in enumerate(names, 1)
+            for url in self.find_client_urls(name)
+        }
 
     @staticmethod
-    def format_etcdctl(urls: Sequence[str], *words: str) -> str:
+    def format_etcdctl(
+        urls: Sequence[str], *words: str, moves: Moves = NO_MOVES
+    ) -> str:
         """Use the variable, since etcdctl refuses the flag if the user has set it."""
-        endpoints = shlex.quote(",".join(urls))
+        endpoints = _format_urls(urls, moves)
         return f"ETCDCTL_ENDPOINTS={endpoints} etcdctl {' '.join(words)}"
 
-    def format_command(self, command: str, *flags: str) -> str:
+    def _format_connection(self, urls: Sequence[str], moves: Moves) -> str:
+        others = (f"{f}={v}" for f, v in self._flags.items() if f != "--endpoints")
+        return f"--endpoints={_format_urls(urls, moves)} {shlex.join(others)}".rstrip()
+
+    def format_command(self, command: str, *flags: str, moves: Moves = NO_MOVES) -> str:
         """Return an `etcdpanel` command that dials every member."""
         lacks_endpoint = any(not one.endpoint for one in self.members.values())
         words = shlex.join([*["--cluster"] * lacks_endpoint, *flags])
-        return f"etcdpanel {command} {self.source.connection} {words}".rstrip()
+        connection = self.source.connection
+        urls = self._flags.get("--endpoints", "").split(",")
+        if not moves.keys().isdisjoint(urls):
+            connection = self._format_connection(urls, moves)
+        return f"etcdpanel {command} {connection} {words}".rstrip()
+
+    def format_set_connection(self, urls: Sequence[str], moves: Moves) -> str:
+        name = shlex.quote(self.source.cluster)
+        flags = self._format_connection(urls, moves)
+        return f"etcdpanel cluster set-connection {name} {flags}"
+
+    def list_current_endpoints(self, name: str) -> list[str]:
+        """Return the endpoints, with that of a member that has joined elsewhere."""
+        spare = self._list_spare()
+        kept = [url for url in self.source.endpoints if url not in spare]
+        own = self._list_all_urls([name])
+        if {*own} & {*kept} or not own:
+            return list(self.source.endpoints)
+        # Of several spare endpoints, nobody knows which one it has replaced.
+        return [*(kept if len(spare) == 1 else self.source.endpoints), own[0]]
 
     def format_repair_command(self, names: Iterable[str], *flags: str) -> str:
         """Return `etcdpanel repair` for these machines and for those left out.

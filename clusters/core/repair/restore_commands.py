@@ -44,7 +44,8 @@ class RestoreSource:
     """A snapshot, and what is known about its cluster now.
 
     The file is at `panel_url` + `download_path`; the former may be unknown.
-    `application` is KUBERNETES or OPENSHIFT if the panel has found its keys.
+    `application` is KUBERNETES or OPENSHIFT if the panel has found its keys. A
+    connected cluster has `endpoints`, and `connection` has the flags that reach it.
     """
 
     snapshot_id: str
@@ -57,6 +58,8 @@ class RestoreSource:
     panel_url: str
     download_path: str
     application: str = ""
+    endpoints: Sequence[str] = ()
+    connection: str = ""
 
 
 class ManualRestore:
@@ -77,7 +80,13 @@ class ManualRestore:
         self._voters = self._all_voters = name_voters(source.members)
         if not self._voters and not self._installer.reset_program:
             raise _members_unknown_error(source.manifest.cluster)
-        seen = RepairSource(members=source.members, version=source.version)
+        seen = RepairSource(
+            members=source.members,
+            version=source.version,
+            endpoints=source.endpoints,
+            connection=source.connection,
+            cluster=source.manifest.cluster if source.is_connected else "",
+        )
         self._machines = Machines(seen, target)
         self._chosen = self._machines.choose(chosen)
         if self._chosen:
@@ -303,8 +312,9 @@ class ManualRestore:
             "verify",
             say("Check each member"),
             say(
-                "If etcdctl needs other certificates or a password, set its ETCDCTL_* "
-                "variables first. Users and passwords are those of the snapshot. So "
+                "If etcdctl needs other certificates or another user, set its "
+                "ETCDCTL_* variables first. A user's password is asked for, and not "
+                "shown. Users and passwords are those of the snapshot. So "
                 "are alarms, which fail this check: “etcdpanel diagnose” explains them."
             ),
             self._each(lambda name, _: self._verify_script(self._voters[name])),
@@ -313,7 +323,9 @@ class ManualRestore:
     def _verify_script(self, member: ExternalMember) -> str:
         url = next(filter(str.isprintable, member.client_urls), "127.0.0.1:2379")
         is_v2 = self._version < _FIRST_WITH_V3_DEFAULT
-        return scripts.verify_script(self._installer, url, self._new_id, v2=is_v2)
+        return scripts.verify_script(
+            self._installer, url, self._new_id, v2=is_v2, user=self._machines.user
+        )
 
     def _accept(self) -> Iterator[ManualStep]:
         if self._source.is_connected:

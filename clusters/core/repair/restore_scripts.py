@@ -11,6 +11,7 @@ complete, and two renames then put it in place. So after any interruption, eithe
 from collections.abc import Sequence
 from shlex import quote
 
+from clusters.core.etcd.password_prompt import ASK_MISSING_PASSWORD
 from clusters.core.repair.restore_targets import Installer
 
 _FAIL = "fail() { printf '%s\\n' \"$1\" >&2; exit 1; }"
@@ -136,18 +137,23 @@ def start_script(installer: Installer, *, enable: bool) -> str:
     return subshell(*lines) if lines else ""
 
 
-def verify_script(installer: Installer, url: str, cluster_id: int, *, v2: bool) -> str:
+def verify_script(
+    installer: Installer, url: str, cluster_id: int, *, v2: bool, user: str = ""
+) -> str:
     """Wait for a quorum, and check that the member belongs to the restored cluster.
 
     `v2` means that etcdctl defaults to the v2 API. The operator's own variables take
-    precedence over the installer's certificates.
+    precedence over the installer's certificates, and over `user`.
     """
     files = installer.client_files if url.startswith("https:") else ()
+    login = f'[ -n "${{ETCDCTL_USER:-}}" ] || export ETCDCTL_USER={quote(user)}'
     defaults = zip(_TLS_VARIABLES, files, strict=False)
     return subshell(
         *(["export ETCDCTL_API=3"] if v2 else []),
         f"export ETCDCTL_ENDPOINTS={quote(url)}",
         *(f'export {name}="${{{name}:-{file}}}"' for name, file in defaults),
+        *([login] if user else []),
+        f'case "${{ETCDCTL_USER:-:}}" in *:*) ;; *) {ASK_MISSING_PASSWORD} ;; esac',
         "tries=0",
         "until etcdctl endpoint health; do",
         "  tries=$((tries + 1))",

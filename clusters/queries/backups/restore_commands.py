@@ -35,6 +35,7 @@ from clusters.models.backups.history import load_history
 from clusters.queries.backups.restore_validation import unusable_problems
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.cluster_rows import observed_facts
+from clusters.queries.external.details import external_view
 from clusters.queries.texts import translate
 
 
@@ -177,6 +178,7 @@ def _read_source(
     same_source = Snapshot.objects.filter(cluster_uuid=row.cluster_uuid)
     watermark = RevisionWatermark.from_facts(observed_facts(cluster) if cluster else {})
     newest = same_source.aggregate(revision=Max("revision"))["revision"]
+    external = external_view(cluster) if cluster else None
     return RestoreSource(
         snapshot_id=str(row.pk),
         manifest=manifest,
@@ -188,6 +190,8 @@ def _read_source(
         panel_url=panel_url.rstrip("/"),
         download_path=reverse("api:snapshot_file", args=[row.pk]),
         application=find_application(row.cluster_uuid, cluster),
+        endpoints=external.endpoints if external else (),
+        connection=external.etcdctl.removeprefix("etcdctl ") if external else "",
     )
 
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from clusters.core.errors import SpecError
+from clusters.core.etcd.password_prompt import ASK_PASSWORD
 from clusters.core.external.snapshots import OPENSHIFT
 from clusters.core.repair.procedures import (
     compare_members,
@@ -131,6 +132,18 @@ def test_etcdctl_gets_the_credentials_of_the_connection():
     assert scripts(restore_quorum(seen, DEBIAN))["setup"][""].startswith(
         "export ETCDCTL_CACERT='my ca'\nexport ETCDCTL_USER=root\n"
     )
+
+
+def test_the_password_is_asked_for_last_and_only_with_a_user():
+    seen = replace(SEEN, connection="--endpoints=a --user=root")
+    assert scripts(restore_quorum(seen, DEBIAN))["setup"][""].endswith(ASK_PASSWORD)
+    assert "PASSWORD" not in all_text(restore_quorum(SEEN, DEBIAN))
+
+
+def test_a_member_is_promoted_by_its_name_and_not_by_its_old_address():
+    text = scripts(replace_member(SEEN, DEBIAN, "c"))["promote-1"][""]
+    assert "grep -F ', started, 'c', '" in text
+    assert ":2380" not in text
 
 
 def test_no_two_copies_share_a_file():
