@@ -6,7 +6,7 @@ from django.db import migrations, models
 class Migration(migrations.Migration):
     """Adds a column with a default; the next health check fills it."""
 
-    dependencies = (("clusters", "0088_kept_keys"),)
+    dependencies = (("clusters", "0091_earlier_credentials"),)
 
     operations = (
         migrations.AddField(
