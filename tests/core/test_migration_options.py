@@ -119,7 +119,7 @@ def test_a_capped_limit_and_a_stored_value_above_it_are_named():
 
 def test_each_other_difference_is_named():
     options = {"debug": True, "log_level": "warn", "max_txn_ops": 128}
-    source = {"options": options, "unsupported": ("auth-token",), "is_compacted": True}
+    source = {"options": options, "unsupported": ("wal-dir",), "is_compacted": True}
 
     found = differences({"log_level": "info", "max_wals": 3}, "3.7.1", **source)
 
@@ -128,7 +128,7 @@ def test_each_other_difference_is_named():
         ("option_dropped", "debug=true. --debug was removed"),
         ("option_changed", "log_level=warn; shop has info"),
         ("option_changed", "shop sets max_wals=3"),
-        ("option_dropped", "--auth-token"),
+        ("option_dropped", "--wal-dir"),
         ("compaction_unread", "will fill up"),
         ("options_unread", "--auto-compaction-retention, --max-request-bytes"),
     ]
