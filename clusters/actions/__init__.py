@@ -70,6 +70,7 @@ if TYPE_CHECKING:
     )
     from clusters.actions.external.connection import change_connection
     from clusters.actions.external.maintenance import set_maintenance_allowed
+    from clusters.actions.external.size import accept_cluster_size
     from clusters.actions.health.automation import change_cluster, set_repair_paused
     from clusters.actions.health.cluster_id import accept_cluster_id
     from clusters.actions.host_removal import remove_host

@@ -88,6 +88,7 @@ NOUNS: dict[str, dict[str, Verb]] = {
             "dismiss_checkup", "--restore", _("Show a dismissed check-up item again.")
         ),
         "accept-id": Verb("accept_cluster_id"),
+        "accept-size": Verb("accept_cluster_size"),
         "protect": Verb("protect_cluster", without="--off"),
         "unprotect": Verb(
             "protect_cluster", "--off", _("Remove a cluster's protection."), _SHOP
