@@ -56,6 +56,8 @@ class PageText:
     footnote: Text = NOTHING
     # Replaces `description` for an external cluster.
     external_description: Text = NOTHING
+    # Likewise for a cluster of one member.
+    single_description: Text = NOTHING
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -1,12 +1,12 @@
 """Plans: graphs of steps that lead from the observed to the desired state."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Self
 
-from clusters.core.spec import MemberSpec
-from clusters.core.text import Text
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.text import Text, say
 
 # Version of the step kinds and their meaning. A plan frozen under another version is
 # not resumed.
@@ -157,6 +157,13 @@ Plan = tuple[Step, ...]
 def member_step(member: MemberSpec, kind: StepKind, cause: Text) -> Step:
     """Return a step for one member, on its host."""
     return Step(kind=kind, target=member.name, host=member.host, cause=cause)
+
+
+def hand_over_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
+    """Yield the step that precedes a member's stop, unless nobody else could lead."""
+    if len(spec.peers) > 1:
+        cause = say("shortens the pause in writes")
+        yield member_step(member, StepKind.HAND_OVER, cause)
 
 
 def format_plan(plan: Iterable[Step]) -> str:

@@ -8,7 +8,7 @@ from clusters.core.etcd.topology import quorum
 from clusters.core.health.drift import find_members_without_restart
 from clusters.core.health.lost_data import find_data_volume
 from clusters.core.observed import ObservedCluster, ObservedHost, RunState
-from clusters.core.plan import Plan, Step, StepKind, member_step
+from clusters.core.plan import Plan, Step, StepKind, hand_over_steps, member_step
 from clusters.core.plan.authentication import authentication_steps
 from clusters.core.plan.discovery import (
     detach_store_steps,
@@ -387,8 +387,7 @@ def _recreate_steps(
 ) -> Iterator[Step]:
     """Yield the steps for a running member; a stop waits until a quorum remains."""
     if member.role == Role.VOTER:
-        cause = say("shortens the pause in writes")
-        yield member_step(member, StepKind.HAND_OVER, cause)
+        yield from hand_over_steps(spec, member)
         yield member_step(member, StepKind.STOP_MEMBER, _SKIPPED)
     yield from _restart_steps(spec, member, observed, is_awaited=True)
 

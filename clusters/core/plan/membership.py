@@ -9,7 +9,7 @@ from typing import Any
 
 from clusters.core.etcd.topology import quorum
 from clusters.core.observed import ObservedCluster
-from clusters.core.plan import Plan, Step, StepKind, member_step
+from clusters.core.plan import Plan, Step, StepKind, hand_over_steps, member_step
 from clusters.core.plan.definition import with_member
 from clusters.core.plan.discovery import dns_refresh_steps
 from clusters.core.plan.hosts import host_release_steps, host_setup_steps
@@ -150,9 +150,7 @@ def leave_steps(
     for member in spec.about:
         host = observed.hosts.get(member.host)
         is_reachable = host is not None and host.facts.usable
-        yield member_step(
-            member, StepKind.HAND_OVER, say("shortens the pause in writes")
-        )
+        yield from hand_over_steps(spec, member)
         if is_reachable and spec.capabilities.restarts_members:
             yield member_step(member, StepKind.UNSET_RESTART_POLICY, cause)
         yield member_step(member, StepKind.LEAVE_CLUSTER, cause)
@@ -170,9 +168,7 @@ def leave_steps(
 
 def _stop_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
     if member.role == Role.VOTER and member.name not in spec.absent:
-        yield member_step(
-            member, StepKind.HAND_OVER, say("shortens the pause in writes")
-        )
+        yield from hand_over_steps(spec, member)
     yield member_step(member, StepKind.STOP_MEMBER, say("its data is kept"))
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from clusters.core.observed import ObservedCluster
-from clusters.core.plan import Step, StepKind, member_step
+from clusters.core.plan import Step, StepKind, hand_over_steps, member_step
 from clusters.core.plan.definition import with_member
 from clusters.core.plan.endpoints import client_wait_steps
 from clusters.core.plan.lifecycle import get_start_step_kinds
@@ -39,8 +39,7 @@ def address_steps(
     is_peer = old.role != Role.PROXY
     if exists and is_recreated:
         if is_peer:
-            reason = say("shortens the pause in writes")
-            yield member_step(old, StepKind.HAND_OVER, reason)
+            yield from hand_over_steps(spec, old)
         yield member_step(old, StepKind.STOP_MEMBER, cause)
         yield member_step(
             old, StepKind.REMOVE_MEMBER, say("recreating the member (data is kept)")

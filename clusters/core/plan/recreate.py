@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.observed import ObservedCluster
-from clusters.core.plan import Plan, Step, StepKind, member_step
+from clusters.core.plan import Plan, Step, StepKind, hand_over_steps, member_step
 from clusters.core.plan.join import image_steps
 from clusters.core.plan.lifecycle import get_start_step_kinds
 from clusters.core.plan.membership import quorum_check, with_target_members
@@ -81,7 +81,7 @@ def recreate_rollback_steps(
     for member in spec.about:
         if member.host in lost:
             yield from image_steps(spec, member.host, observed)
-            yield from _hand_over_steps(member)
+            yield from _hand_over_steps(spec, member)
             yield member_step(member, StepKind.REMOVE_MEMBER, cause)
         yield from recreate_steps(spec, member, observed, cause)
 
@@ -109,7 +109,7 @@ def recreate_steps(
     exist.
     """
     if observed is None or _has_instance(spec, member, observed):
-        yield from _hand_over_steps(member)
+        yield from _hand_over_steps(spec, member)
         yield member_step(member, StepKind.STOP_MEMBER, cause)
         yield member_step(
             member, StepKind.REMOVE_MEMBER, say("recreating the member (data is kept)")
@@ -125,10 +125,9 @@ def recreate_steps(
         yield member_step(member, StepKind.SET_RESTART_POLICY, cause)
 
 
-def _hand_over_steps(member: MemberSpec) -> Iterator[Step]:
+def _hand_over_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
     if member.role == Role.VOTER and not member.is_stopped:
-        cause = say("shortens the pause in writes")
-        yield member_step(member, StepKind.HAND_OVER, cause)
+        yield from hand_over_steps(spec, member)
 
 
 def _has_instance(

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.observed import ObservedCluster
-from clusters.core.plan import Plan, Step, StepKind, member_step
+from clusters.core.plan import Plan, Step, StepKind, hand_over_steps, member_step
 from clusters.core.plan.discovery import dns_refresh_steps
 from clusters.core.plan.join import image_steps
 from clusters.core.plan.lifecycle import get_start_step_kinds
@@ -100,8 +100,7 @@ def _member_steps(
     is_recreated = now.mode != state.mode
     if exists and _needs_restart(spec, member, state):
         if member.role == Role.VOTER:
-            reason = say("shortens the pause in writes")
-            yield member_step(member, StepKind.HAND_OVER, reason)
+            yield from hand_over_steps(spec, member)
         yield member_step(member, StepKind.STOP_MEMBER, cause)
     if exists and is_recreated:
         reason = say("recreating the member (data is kept)")

@@ -9,6 +9,7 @@ from clusters.engine.steps.members import RemoveMember
 from clusters.models import Cluster
 from clusters.queries import ChangeRequest
 from tests.engine.conftest import ACTOR
+from tests.web.conftest import Visitor
 
 ENDS_MEMBER = {StepKind.STOP_MEMBER, StepKind.REMOVE_MEMBER, StepKind.LEAVE_CLUSTER}
 
@@ -74,3 +75,25 @@ def test_each_member_hands_over_before_it_stops(spanning, wanted):
         kinds = [step.kind for step in steps if step.target == name]
         first = next(k for k in kinds if k in {StepKind.HAND_OVER, *ENDS_MEMBER})
         assert first == StepKind.HAND_OVER, name
+
+
+def test_the_only_member_has_nobody_to_hand_over_to(form, ann):
+    form(size=1, version="3.5.36")
+    for wanted in (
+        {"kind": "upgrade"},
+        {"kind": "downgrade", "version": "3.5.30"},
+        {"kind": "restart"},
+        {"kind": "restart", "member": "etcd1"},
+        {"kind": "stop", "member": "etcd1"},
+        {"kind": "configure", "options": {"snapshot_count": 500}},
+        {"kind": "bind", "bind_address": "0.0.0.0"},
+        {"kind": "enable_tls"},
+    ):
+        steps = queries.member_change("a", ChangeRequest(**wanted)).steps
+        kinds = {step.kind for step in steps}
+        assert kinds & {StepKind.STOP_MEMBER, StepKind.HAND_OVER} == {
+            StepKind.STOP_MEMBER
+        }, wanted
+    for path in ("upgrade", "restart", "options", "defragment"):
+        page = Visitor(ann).get(f"/clusters/a/{path}/")
+        assert "The only member" in page.root.one("div", id="change-heading").text
