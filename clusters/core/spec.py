@@ -14,6 +14,7 @@ from clusters.core.capabilities import (
     HostCapabilities,
 )
 from clusters.core.discovery_config import NO_DISCOVERY_CONFIG, DiscoveryConfig, DnsKind
+from clusters.core.errors import NotFoundError
 from clusters.core.etcd.access import Endpoint
 from clusters.core.etcd.ids import cluster_id, member_id
 from clusters.core.labels import spec_hash
@@ -336,7 +337,17 @@ class ClusterSpec:
         return not self.network
 
     def member(self, name: str) -> MemberSpec:
-        return next(member for member in self.members if member.name == name)
+        for member in self.members:
+            if member.name == name:
+                return member
+        text = say(
+            "{cluster} has no member named {name}.", cluster=self.name, name=name
+        )
+        raise NotFoundError(text, code="no_such_member")
+
+    def has_member(self, name: str) -> bool:
+        """Check a name from another query, since a resize may have come between."""
+        return any(member.name == name for member in self.members)
 
     def on(self, host: str) -> tuple[MemberSpec, ...]:
         return tuple(member for member in self.members if member.host == host)

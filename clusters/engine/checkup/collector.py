@@ -147,9 +147,8 @@ def _read_managed_evidence(cluster: Cluster, before: Evidence, now: float) -> Ev
         before = replace(before, history=None)
     serving = Observation.objects.filter(member__cluster=cluster, facts__serves=True)
     member = serving.values_list("member__name", flat=True).first()
-    if member is None:
+    if member is None or not (spec := cluster.to_spec()).has_member(member):
         return before
-    spec = cluster.to_spec()
     backends = wiring.build_backends(spec)
     join_networks(spec, backends)
     etcd = backends.etcd(spec)

@@ -95,6 +95,7 @@ def replace_lost_member(cluster: Cluster, spec: ClusterSpec) -> bool:
     lost = observations.filter(
         status=MemberStatus.LOST, since__lte=Now() - waited, member__counts=True
     )
+    lost = lost.filter(member__name__in=[member.name for member in spec.members])
     row = lost.order_by("member__ordinal").first()
     if row is None or row.member is None or _has_different_data(cluster):
         return False

@@ -181,7 +181,7 @@ def observe_cluster(
         deactivate(after=ANSWER_SECONDS)
         probes = probe_etcd(spec, backends, fresh_reports)
     if outdated_definition.store_adopted_ids(cluster, spec, observed, probes.reports):
-        members = _members(cluster)
+        members = [row for row in _members(cluster) if spec.has_member(row.name)]
         spec = cluster.to_spec(members)
     check = HealthCheck(cluster, spec, members, backends.drivers, start)
     result = evaluate(check, observed, probes)

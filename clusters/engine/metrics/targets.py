@@ -53,25 +53,36 @@ class DueScrape(NamedTuple):
     etcd_id: int = 0
 
 
+class _Definition(NamedTuple):
+    """What a connection is for. New members have rows before the generation rises."""
+
+    generation: int
+    names: frozenset[str]
+
+    @classmethod
+    def of(cls, due: DueCluster) -> _Definition:
+        return cls(due.start.generation, frozenset(m.name for m in due.spec.members))
+
+
 class TargetLoader:
     """Loads claimed clusters in a constant number of queries, plus one per SSH tunnel.
 
     Loading a definition costs more than the scrape, so a managed cluster's connection
-    is reused until its generation changes or a member has a problem.
+    is reused until its generation or its members change, or one has a problem.
     """
 
     def __init__(self) -> None:
-        self._connections: dict[uuid.UUID, tuple[int, Connection]] = {}
+        self._connections: dict[uuid.UUID, tuple[_Definition, Connection]] = {}
 
     def forget_connections(self) -> None:
         self._connections.clear()
 
     def load(self, rows: Sequence[MetricScrape], now: float) -> list[DueScrape]:
-        targets, generations = _load_managed([row.pk for row in rows], now)
+        targets, current = _load_managed([row.pk for row in rows], now)
         found, missing = [], {}
         for row in rows:
-            generation, etcd = self._connections.get(row.pk, (0, None))
-            if etcd and generation == generations.get(row.pk) and not _has_failed(row):
+            known, etcd = self._connections.get(row.pk, (None, None))
+            if etcd and known == current.get(row.pk) and not _has_failed(row):
                 found.append(DueScrape(row, etcd, targets[row.pk]))
             else:
                 missing[row.pk] = row
@@ -84,7 +95,7 @@ class TargetLoader:
                     own = list(_external_targets(due))
                     etcd_id = int(due.cluster.etcd_id or "0", 16)
                     found.append(DueScrape(row, EtcdConnection(access), own, etcd_id))
-                elif due.start.generation == generations.get(row.pk):
+                elif _Definition.of(due) == current.get(row.pk):
                     found.append(DueScrape(row, self._connect(due), targets[row.pk]))
         return found
 
@@ -97,7 +108,7 @@ class TargetLoader:
         )
         # A host's outdated credentials would replace the client that checks share.
         if not any(map(has_credentials, due.hosts.values())):
-            self._connections[due.cluster.pk] = (due.start.generation, etcd)
+            self._connections[due.cluster.pk] = (_Definition.of(due), etcd)
         return etcd
 
 
@@ -108,18 +119,19 @@ def _has_failed(row: MetricScrape) -> bool:
 
 def _load_managed(
     cluster_ids: Sequence[uuid.UUID], now: float
-) -> tuple[dict[uuid.UUID, list[Target]], dict[uuid.UUID, int]]:
-    """Return the members and the generation of each managed cluster."""
+) -> tuple[dict[uuid.UUID, list[Target]], dict[uuid.UUID, _Definition]]:
+    """Return the members to dial and the definition of each managed cluster."""
     rows = Member.objects.filter(cluster__in=cluster_ids).values_list(
         *("cluster", "cluster__generation", "cluster__observation__facts"),
         *("name", "role", "observation__status", "observation__facts"),
         "cluster__snapshot",
     )
-    targets, generations = defaultdict(list), {}
+    targets, names, generations = defaultdict(list), defaultdict(set), {}
     for pk, generation, checked, name, role, status, observed, snapshot in rows:
         check: ClusterHealthFacts = checked or ClusterHealthFacts()
         facts: MemberHealthFacts = observed or MemberHealthFacts()
         generations[pk] = generation
+        names[pk].add(name)
         quota = (check.get("space") or {}).get("quota")
         target = Target(
             name=name,
@@ -132,7 +144,10 @@ def _load_managed(
         )
         if role != Role.PROXY:
             targets[pk].append(target)
-    return targets, generations
+    return targets, {
+        pk: _Definition(generation, frozenset(names[pk]))
+        for pk, generation in generations.items()
+    }
 
 
 def _external_targets(due: DueCluster) -> Iterator[Target]:

@@ -110,7 +110,7 @@ def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
         pairs = zip(cluster.external.members, spec.members, strict=True)
         rows = (_external_row(cluster, *pair) for pair in pairs)
         return tuple(map(_as_unknown, rows) if is_stale else rows)
-    members = cluster.members.all()
+    members = [row for row in cluster.members.all() if spec.has_member(row.name)]
     if is_stale:
         return tuple(_as_unknown(_row(member, spec)) for member in members)
     voters = [m for m in members if m.counts_toward_size and m.role != Role.PROXY]

@@ -27,6 +27,12 @@ from tests.support import builders
 from tests.support.health.metric_pages import metrics_page
 from tests.support.health.stored_metrics import store_history
 from tests.up.panels import TIMEOUT_SECONDS, until
+from clusters import actions
+from clusters.core.errors import NotFoundError
+from clusters.queries import ChangeRequest
+from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.members.rows import member_rows
+from tests.engine.conftest import ACTOR
 
 NAMES = ["etcd1", "etcd2", "etcd3"]
 
@@ -105,6 +111,28 @@ def test_a_worker_follows_a_resize(cluster, pages, change):
     pages.values = Pages(Cluster.objects.get()).values
     found = scrape(cluster, scraper)
     assert (len(found.members), found.problems) == (5, {})
+
+
+def test_a_scrape_during_a_resize_knows_the_members_that_have_yet_to_join(
+    cluster, pages
+):
+    scraper = Scraper()
+    scrape(cluster, scraper)
+    actions.change_members(ACTOR, "a", ChangeRequest(kind="resize", size=5))
+    # As a step that began before the resize leaves it.
+    Cluster.objects.update(generation=cluster.generation)
+    rows = list(MetricScrape.objects.all())
+    (due,) = scraper._loader.load(rows, 0)
+    ports = {due.etcd.access(target.name).client.port for target in due.targets}
+    assert len(ports) == 5
+
+
+def test_a_name_from_before_or_after_a_resize_is_no_end_of_an_iteration(cluster):
+    spec = cluster.to_spec()
+    with pytest.raises(NotFoundError, match="a has no member named etcd4"):
+        list(map(spec.member, ["etcd1", "etcd4"]))
+    actions.change_members(ACTOR, "a", ChangeRequest(kind="resize", size=5))
+    assert [row.name for row in member_rows(find_cluster("a"), spec)] == NAMES
 
 
 def test_only_one_of_two_concurrent_scrapes_is_stored(cluster, pages, monkeypatch):
