@@ -130,6 +130,12 @@ def even_size_problems(size: int) -> Iterator[Problem]:
         yield Problem(field="members", code="size_even", text=text, can_accept=True)
 
 
+def can_join_while_member_down(version: str, voters: int) -> bool:
+    return (
+        can_add_while_member_down(version) and voters >= _MIN_VOTERS_TO_ADD_WHILE_DOWN
+    )
+
+
 def joining_problems(
     spec: ClusterSpec,
     observed: ObservedMembers,
@@ -139,11 +145,7 @@ def joining_problems(
     """Check that members can join now, and on these hosts."""
     voters = [member.name for member in spec.voters if member.counts_toward_size]
     down = [name for name in voters if name not in observed.serving]
-    can_add_while_down = (
-        can_add_while_member_down(spec.version)
-        and len(voters) >= _MIN_VOTERS_TO_ADD_WHILE_DOWN
-    )
-    if down and not can_add_while_down:
+    if down and not can_join_while_member_down(spec.version, len(voters)):
         text = say(
             "{names} must serve first: etcd {version} adds no member while "
             "another one is down.",

@@ -1,0 +1,66 @@
+"""A member's menu offers what its state allows, and the cure for that state."""
+
+import pytest
+
+from clusters import queries
+from clusters.engine import sweep
+from clusters.queries import ChangeRequest
+from tests.web.conftest import Visitor
+
+SERVING = ["restart", "stop", "replace", "remove"]
+
+
+def read_menu(user, name):
+    """Return the last part of each link, after checking that its action can work."""
+    sweep.check_clusters()
+    page = Visitor(user).get("/clusters/a/members/")
+    menus = page.root.all("div", id=f"menu-{name}")
+    found = [a["href"].split("/")[-2] for menu in menus for a in menu.all("a")]
+    for kind in {"start", "restart", "stop", "remove", "replace"} & set(found):
+        preview = (
+            queries.preview_replacement("a", name)
+            if kind == "replace"
+            else queries.member_change("a", ChangeRequest(kind=kind, member=name))
+        )
+        assert [p.code for p in preview.problems if not p.can_accept] == [], kind
+    return found
+
+
+def test_a_lost_member_is_replaced_or_removed(cluster, world, ann):
+    world.crash("a-etcd2", 1)
+    world.wipe(cluster.to_spec().volume(cluster.to_spec().member("etcd2")))
+    assert read_menu(ann, "etcd2") == ["replace", "remove"]
+    # Without it, the quorum needs each of the others.
+    assert set(read_menu(ann, "etcd3")) - {"move-leader"} == {"restart", "stop"}
+
+
+def test_a_stopped_member_is_started_and_cannot_lead_or_move(cluster, change, ann):
+    change("stop", "etcd2")
+    assert read_menu(ann, "etcd2") == ["start", "replace", "remove"]
+
+
+def test_a_hung_member_is_restarted(cluster, world, ann):
+    world.freeze("a-etcd2")
+    assert read_menu(ann, "etcd2") == SERVING
+
+
+@pytest.mark.parametrize(("size", "lost"), [(1, "1"), (3, "12")])
+def test_without_enough_data_for_a_quorum_the_menu_leads_to_a_recovery(
+    form, world, ann, size, lost
+):
+    spec = form(size=size).to_spec()
+    for number in lost:
+        world.crash(f"a-etcd{number}", 1)
+        world.wipe(spec.volume(spec.member(f"etcd{number}")))
+    assert read_menu(ann, "etcd1") == ["recover"]
+
+
+def test_the_member_of_an_unreachable_host_leads_to_that_host(
+    form_on_machines, world, ann
+):
+    form_on_machines(4, 3)
+    sweep.check_hosts()
+    member = queries.cluster_page("a").members[1]
+    world.power_off(member.address)
+    sweep.check_hosts()
+    assert read_menu(ann, member.name) == [member.host, "replace", "remove"]
