@@ -15,6 +15,7 @@ from clusters.models.clusters.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import FAILED_STATES, FOLLOWS_WRITES
 from clusters.models.snapshot import IS_BACKUP, of_last_cluster
 from clusters.queries.advisory import report_advisory
+from clusters.queries.backups.unlisted import describe_unlisted
 
 ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
 AFTER_RESET = "snapshot_after_reset"
@@ -86,6 +87,8 @@ def _find_snapshot(
         )
     if by_cluster and _is_cluster(reference, scope):
         text = say("{name} has no snapshots yet.", name=reference)
+    if unlisted := describe_unlisted():
+        text = join_sentences(say("The panel knows no such snapshot yet."), unlisted)
     faulty = Destination.objects.filter(unreadable_files__isnull=False).order_by("name")
     if not scope.is_limited and (
         destination := faulty.first()

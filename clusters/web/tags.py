@@ -21,6 +21,7 @@ from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.reconfiguration.upgrades import default_upgrade_target
 from clusters.queries.accounts import ROLES
 from clusters.queries.alerts.listing import AlertCounts, alert_counts
+from clusters.queries.backups.unlisted import describe_unlisted
 from clusters.queries.compose.import_preview import ImportLine
 from clusters.queries.exports import Export
 from clusters.queries.health.summaries import HealthSummaryView
@@ -83,6 +84,12 @@ def help_link(topic: str, code: str = "") -> SafeString:
         gettext("Help"),
         icon("help"),
     )
+
+
+@register.simple_tag
+def unlisted_destinations() -> str:
+    """Return why there may be more snapshots than the panel lists, or ""."""
+    return translate(describe_unlisted())
 
 
 @register.simple_tag

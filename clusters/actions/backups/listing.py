@@ -20,7 +20,13 @@ _FRESH = timedelta(seconds=3)
 _SILENCE_REMEMBERED = timedelta(minutes=3)
 
 
-def await_listings() -> tuple[Problem, ...]:
+def await_first_listings() -> None:
+    """Wait for new destinations, which may have the cluster that a request names."""
+    if Destination.objects.filter(listed_at=None, code="").exists():
+        await_listings(only_new=True)
+
+
+def await_listings(*, only_new: bool = False) -> tuple[Problem, ...]:
     """Wait for a new listing of each destination; return a warning about the others.
 
     Call it outside a transaction: on SQLite, one would block the worker's write.
@@ -30,6 +36,8 @@ def await_listings() -> tuple[Problem, ...]:
         return ()
     is_fresh = Q(listed_at__range=(now - _FRESH, now))
     stale = Destination.objects.exclude(is_fresh)
+    if only_new:
+        stale = Destination.objects.filter(listed_at=None, code="")
     ids = list(stale.values_list("pk", flat=True))
     timed_out = (now - _SILENCE_REMEMBERED, now - timedelta(seconds=TIMEOUT_SECONDS))
     stale.exclude(listing_wanted_at__range=timed_out).update(listing_wanted_at=now)

@@ -1,13 +1,15 @@
 """Request a snapshot of a cluster as it was at a past time or revision."""
 
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from django.db import transaction
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import add_details
-from clusters.actions.backups.listing import await_listings
+from clusters.actions.backups.downloads import after_downloads
+from clusters.actions.backups.listing import await_first_listings, await_listings
 from clusters.actions.backups.restore import start_with_params
 from clusters.actions.key_requests import request_briefly
 from clusters.actions.policy import Policy, action
@@ -51,6 +53,7 @@ def take_point_in_time_snapshot(
         OperationKind.POINT_IN_TIME,
         {"name": name, "at": at, "revision": revision},
     )
+    await_first_listings()
     target = parse_target(name, at, revision, snapshot)
     cluster = target.cluster
 
@@ -84,6 +87,7 @@ def preview_point_in_time(
     snapshot: str = "",
 ) -> PointInTimePreview:
     """Describe the snapshot. `zone`, such as UTC+8, applies to a time without one."""
+    await_first_listings()
     target = parse_target(name, at, revision, snapshot, zone)
     point, warnings = choose_after_check(actor, target)
     return replace(preview_point(point, target), cautions=warnings)
@@ -122,7 +126,7 @@ def choose_after_check(
     if target.cluster:  # the moment may be later than the last health check
         refresh_observation(target.cluster.name)
     warnings = await_listings() if target.is_latest else ()
-    point = find_point(target)
+    point = after_downloads(partial(find_point, target))
     if point.source is None and target.cluster:
         _require_running_member(target.cluster)
     return point, warnings

@@ -1,8 +1,11 @@
 """Read values. Each read needs the Operator role and is audited."""
 
+from functools import partial
+
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit import record
+from clusters.actions.backups.downloads import after_downloads
 from clusters.actions.key_requests import (
     KeyspaceClient,
     request_once,
@@ -39,7 +42,8 @@ def read_value(actor: Actor, name: str, key: str, *, revision: int = 0) -> KeyVa
         if error.code != REVISION_COMPACTED:
             raise
         with count_waiting_read():
-            if not (recorded := read_recorded_value(cluster, parsed, revision)):
+            read = partial(read_recorded_value, cluster, parsed, revision)
+            if not (recorded := after_downloads(read)):
                 raise
         found = recorded
     details = {"revision": found.mod_revision}

@@ -12,6 +12,8 @@ from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand, add_limit, validate_limit
 from clusters.management.snapshots import snapshot_table
+from clusters.queries.advisory import report_advisory
+from clusters.queries.backups.unlisted import unlisted_notes
 
 
 class Command(PanelCommand):
@@ -36,10 +38,11 @@ class Command(PanelCommand):
         rows, _more = queries.snapshot_list(
             cluster=args.cluster, limit=args.limit, scope=self.actor.scope
         )
+        report_advisory(unlisted := unlisted_notes())
         if args.json:
             self.print_json([asdict(row) for row in rows])
         elif rows:
             self.print_table(snapshot_table(rows))
-        else:
+        elif not unlisted:
             self.print_line(_("No snapshots found."))
         return ExitCode.DONE

@@ -12,6 +12,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
+from clusters.actions.backups.listing import await_first_listings
 from clusters.actions.backups.point_in_time_restore import (
     restore_point_as_new,
     restore_point_in_place,
@@ -127,6 +128,7 @@ class Command(RestoreCommand):
             require_token_scope(self.actor, TokenScope.REFUSED)
 
     def run(self, args: Namespace) -> ExitCode:
+        await_first_listings()
         if has_moment(args) or (not args.in_place and names_history(self, args)):
             return self._restore_moment(args)
         found = find_snapshot_to_restore(args.snapshot, scope=self.actor.scope)

@@ -21,6 +21,12 @@ from clusters.models import Destination, Snapshot
 from tests.engine.conftest import ACTOR
 from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.panel_archives import PASSPHRASE, passphrase_file  # noqa: F401 (a fixture)
+from io import StringIO
+from clusters.actions.backups import listing
+from clusters.actions.backups.point_in_time_restore import restore_point_as_new
+from clusters.models import Cluster, Operation
+from clusters.queries.backups.point_in_time_checks import Moment
+from clusters.queries.lookup import find_snapshot
 
 
 @pytest.fixture
@@ -286,3 +292,41 @@ def test_the_command_adds_nothing_with_a_wrong_passphrase(add, tmp_path, monkeyp
     assert not Destination.objects.exists()
     run(PASSPHRASE)
     assert queries.destination_row("nas").usable
+
+
+@pytest.fixture
+def second_panel(take, add, home):
+    """Leave only a destination that has a snapshot of `a`, and was never listed."""
+    add()
+    take()
+    sync_destinations()
+    for model in (Operation, Cluster, Snapshot):
+        model.objects.all().delete()
+    shutil.rmtree(home)
+    Destination.objects.update(listed_at=None)
+
+
+def test_nothing_says_no_snapshots_before_a_destination_was_listed(
+    second_panel, admin_client
+):
+    note = "have not been listed yet, and may have more snapshots: nas."
+    page = admin_client.get("/snapshots/").text
+    assert (note in page, "No snapshots yet" in page) == (True, False)
+    (warning,) = admin_client.get("/api/v1/snapshots/").json()["warnings"]
+    assert note in warning["message"]
+    out = StringIO()
+    call_command("list_snapshots", stdout=out, stderr=out)
+    assert (note in out.getvalue(), "No snapshots" in out.getvalue()) == (True, False)
+    with pytest.raises(SpecError, match=note):
+        find_snapshot("a")
+    sync_destinations()
+    assert note not in admin_client.get("/snapshots/").text
+
+
+def test_a_first_restore_waits_for_the_first_listing(second_panel, monkeypatch):
+    monkeypatch.setattr(listing, "has_external_broker", lambda: True)
+    monkeypatch.setattr(
+        listing, "enqueue_destination_sync", lambda _: sync_destinations()
+    )
+    operation = restore_point_as_new(ACTOR, "a", Moment(at="latest"), "b")
+    assert operation.request["snapshot"] == Snapshot.objects.get().key

@@ -77,6 +77,8 @@ from tests.support.backups.key_files import flip_byte
 from tests.support.etcd_files.samples import LINES
 from tests.support.external.external_etcd import running_etcd
 from tests.up.panels import until
+from unittest.mock import patch
+from clusters.actions.backups import downloads
 
 broker, etcd, process_host = key_restore.broker, key_restore.etcd, backups.process_host
 connect, keys, log = key_restore.connect, key_restore.keys, change_logs.log
@@ -651,8 +653,13 @@ def test_merged_and_overlapping_files_restore_on_a_panel_with_only_the_destinati
     base = Snapshot.objects.get()
     page = admin_client.get(f"/snapshots/{base.pk}/restore/").content.decode()
     assert f"lacks {last - base.revision} revisions that" in page
-    with pytest.raises(ConflictError, match="being copied"):
+    Destination.objects.update(code="unreachable")  # no wait would help
+    with pytest.raises(ConflictError, match="is at the destination nas"):
         preview_point_in_time(ACTOR, "prod", revision=last - 1)
+    Destination.objects.update(code="")
+    with patch.object(downloads, "enqueue_destination_sync", lambda _: sync()):
+        found = preview_point_in_time(ACTOR, "prod", revision=last - 1)
+    assert found.revision == last - 1
     started = take_point_in_time_snapshot(ACTOR, "prod", at="latest")
     Snapshot.objects.update(wanted_here=True)
     ChangeSegment.objects.update(wanted_here=True)
