@@ -11,6 +11,7 @@ from clusters.actions.backups.clone import retry_clone
 from clusters.actions.backups.drill import start_drill
 from clusters.actions.backups.point_in_time import retry_point_in_time
 from clusters.actions.backups.restore import retry_restore, verify_snapshot
+from clusters.actions.backups.restore_new import retry_create
 from clusters.actions.external.connect import retry_connect
 from clusters.actions.members.changes import (
     change_members,
@@ -26,7 +27,6 @@ from clusters.actions.operations.cancellation import UNFINISHED_STATES, find_ope
 from clusters.actions.policy import Policy, action
 from clusters.actions.provisioning.deletion import delete_cluster
 from clusters.actions.provisioning.hand_over import hand_over_cluster
-from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.submission import (
     Actor,
     key_reused_error,
@@ -194,8 +194,7 @@ def _request_again(actor: Actor, kind: OperationKind, old: Operation) -> Operati
     if "clone" in old.request:
         return retry_clone(actor, old)
     if kind == OperationKind.CREATE:
-        request = ClusterRequest.from_json(old.request)
-        return create_cluster(actor, request)
+        return retry_create(actor, ClusterRequest.from_json(old.request))
     if old.is_drill and old.cluster:
         destination = old.request["destination"]
         return start_drill(actor, old.cluster_name, destination=destination)

@@ -21,7 +21,9 @@ _DAY_NAMES = (
 DAYS = tuple(name[:3] for name in _DAY_NAMES)
 DEFAULT_PERCENT, DEFAULT_MIN_BYTES = 45, 100 * 1024**2
 MAX_PERCENT = 95
-_MAX_BYTES = 2**50
+MAX_MIN_BYTES = 2**50
+MAX_REPLACE_AFTER_MINUTES = 1440
+MAX_FREE_SPACE_DAYS = 365
 _MAX_OFFSET_MINUTES = 14 * 60
 _DASH = re.compile(" ?[-\u2010-\u2015\u2212~] ?")
 _TIME = re.compile(r"([01]?[0-9]|2[0-3]|24(?!:?[0-9]?[1-9]))(?::([0-5][0-9]))?(?::00)?")
@@ -119,7 +121,7 @@ def parse_percent(value: int | str) -> int:
 def parse_min_size(text: str) -> int:
     """Return the bytes of the smallest database to defragment, or raise SpecError."""
     size = parse_size(text)
-    if size is None or size > _MAX_BYTES:
+    if size is None or size > MAX_MIN_BYTES:
         raise field_error("min_size", "invalid", say("Use a size such as 100MB."))
     return size
 

@@ -2,6 +2,7 @@
 
 import uuid
 from collections.abc import Sequence
+from datetime import time
 
 from django.db import transaction
 
@@ -10,13 +11,23 @@ from clusters.actions.backups.continuous import keep_continuous_backup
 from clusters.actions.policy import Policy, action
 from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.submission import Actor
+from clusters.core.backups.panel_settings import PanelSettings
 from clusters.core.backups.restore_settings import (
     UNCHANGED,
     RestoreSettings,
 )
 from clusters.core.request import ClusterRequest
-from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
+from clusters.models import (
+    AutoDefragmentation,
+    ChangeRecorder,
+    Cluster,
+    MaintenanceWindow,
+    Operation,
+    Snapshot,
+    SnapshotSchedule,
+)
 from clusters.models.secrets.credentials import encrypt_login
+from clusters.queries.backups.former_settings import find_former_settings
 from clusters.queries.backups.restore_preview import (
     build_restore_request,
     successor_notes,
@@ -55,14 +66,50 @@ def create_from_snapshot(
     actor: Actor, request: ClusterRequest, row: Snapshot
 ) -> Operation:
     """Start the create, with what the new cluster inherits from the snapshot's."""
+    # A repeated request finds the settings as a user has saved them since.
+    is_repeated = Cluster.objects.filter(name=request.name).exists()
     operation = create_cluster(actor, request)
     _copy_credentials(operation, row)
-    if takes_over_clients(row) and not request.clone:
-        # A repeated request finds the schedule as a user has saved it since.
-        unsaved = SnapshotSchedule.objects.filter(cluster=operation.cluster, version=0)
-        for schedule in unsaved:
+    cluster = operation.cluster
+    if is_repeated or cluster is None or request.clone or not takes_over_clients(row):
+        return operation
+    if former := find_former_settings(row):
+        _keep_settings(cluster, former)
+    if not (former and former.schedule):
+        for schedule in SnapshotSchedule.objects.filter(cluster=cluster):
             keep_continuous_backup(schedule, row.cluster_uuid)
     return operation
+
+
+def retry_create(actor: Actor, request: ClusterRequest) -> Operation:
+    """Request a create that was rolled back again, with what its snapshot gives it."""
+    if row := Snapshot.objects.filter(key=request.snapshot).first():
+        return create_from_snapshot(actor, request, row)
+    return create_cluster(actor, request)
+
+
+def _keep_settings(cluster: Cluster, former: PanelSettings) -> None:
+    Cluster.objects.filter(pk=cluster.pk).update(
+        replace_after=former.replace_after,
+        free_space_days=former.free_space_days,
+        is_protected=former.is_protected,
+    )
+    schedules = SnapshotSchedule.objects.filter(cluster=cluster)
+    schedules.update(**former.schedule)
+    if former.schedule.get("continuous"):
+        ChangeRecorder.objects.create(schedule=schedules.get())
+    if former.defragment:
+        percent, min_bytes = former.defragment
+        rules = AutoDefragmentation.objects.filter(cluster=cluster)
+        rules.update(percent=percent, min_bytes=min_bytes)
+    if window := former.window:
+        MaintenanceWindow.objects.create(
+            cluster=cluster,
+            days=list(window.days),
+            start=time.fromisoformat(window.start),
+            end=time.fromisoformat(window.end),
+            time_zone=window.time_zone,
+        )
 
 
 def _copy_credentials(operation: Operation, row: Snapshot) -> None:

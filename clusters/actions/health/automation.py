@@ -13,11 +13,11 @@ from clusters.actions.submission import Actor
 from clusters.actions.tls.delivery import request_delivery
 from clusters.actions.tls.server_names import validate_server_names
 from clusters.core.errors import Problem, SpecError
+from clusters.core.maintenance import MAX_FREE_SPACE_DAYS, MAX_REPLACE_AFTER_MINUTES
 from clusters.core.text import say
 from clusters.models import Cluster
-
-MAX_REPLACE_AFTER_MINUTES = 1440
-MAX_FREE_SPACE_DAYS = 365
+from clusters.queries.advisory import report_advisory
+from clusters.queries.rollouts.waiting import rollout_notes
 
 
 def set_repair_paused(
@@ -51,6 +51,7 @@ def change_cluster(
             require_generation(find_cluster(name), cluster.generation)
         if names != cluster.server_names:
             request_delivery(cluster)
+            report_advisory(rollout_notes(name))
     cluster.refresh_from_db()
     return cluster
 

@@ -129,6 +129,7 @@ class Manifest:
     `marked_removed` has the IDs of members that the file also lists as removed.
     `damaged` means that the file on the panel's disk no longer has its checksum.
     `expires_at` is a Unix timestamp, set for a final snapshot that nobody asked for.
+    `panel_settings` are those that a managed cluster had, besides its definition.
     """
 
     cluster: str
@@ -170,6 +171,7 @@ class Manifest:
     marked_removed: list[str] = field(default_factory=list)
     damaged: bool = False
     expires_at: int = 0
+    panel_settings: Mapping[str, Any] = field(default_factory=dict)
     format: int = 1
 
     @property
@@ -234,6 +236,7 @@ class Manifest:
             "marked_removed",
             "damaged",
             "expires_at",
+            "panel_settings",
         )
         return {name: v for name, v in values.items() if v or name not in optional}
 
@@ -315,6 +318,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
     "expires_at": _is_optional_time,
     "external": lambda v: v is None or isinstance(v, dict),
+    "panel_settings": lambda v: v is None or isinstance(v, dict),
     "compaction_mark": lambda v: v is None or _is_count(v),
     "damaged": lambda v: v is None or isinstance(v, bool),
     "after_writes": lambda v: v is None or isinstance(v, bool),

@@ -35,6 +35,7 @@ from clusters.models import (
     StepRecord,
     SupersededMember,
 )
+from clusters.models.backups.panel_settings import keep_last_settings
 from clusters.models.external_clusters.examinations import store_examination
 from clusters.models.operation import OperationKind, OperationState
 from clusters.models.tls.key_backups import queue_key_copies
@@ -117,6 +118,8 @@ def _forget_cluster(operation: Operation) -> None:
         ChangeSegment.keep_window(schedule)
     if operation.kind == OperationKind.DELETE:
         _record_freed_ports(operation)
+    if operation.kind in {OperationKind.DELETE, OperationKind.DISCONNECT}:
+        keep_last_settings(operation)
     if hand_over := _find_hand_over(operation):
         rows = HandedOverCluster.planned_by(hand_over)
         HandedOverCluster.objects.bulk_create(rows, ignore_conflicts=True)

@@ -45,6 +45,7 @@ from clusters.models.availability import Availability, get_availability, is_on_d
 from clusters.models.backups.clock_guard import check_clock
 from clusters.models.backups.folder_identity import require_folder
 from clusters.models.backups.history import load_history
+from clusters.models.backups.panel_settings import read_panel_settings
 from clusters.models.backups.snapshot_capacity import (
     SnapshotsByCluster,
     get_available_bytes,
@@ -145,6 +146,7 @@ class SnapshotCatalog:
             manifest,
             sequence=self._next_sequence(manifest),
             schedule_version=schedule.version if schedule else 0,
+            panel_settings=read_panel_settings(manifest.cluster, manifest.cluster_uuid),
         )
         if manifest.reason != SnapshotReason.POINT_IN_TIME:
             history = load_history(manifest.cluster_uuid)

@@ -8,16 +8,18 @@ from clusters.core.auth.restore import restart_clients_warning
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_settings import RestoreSettings, snapshot_problems
 from clusters.core.clients.locations import describe_access
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import Problem, SpecError, as_advisory
 from clusters.core.etcd.releases import known_version
 from clusters.core.hosts.default_host import with_default_host
 from clusters.core.provisioning.builder import build_spec
 from clusters.core.provisioning.default_release import picked_release_warnings
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.provisioning.versions import with_full_version
+from clusters.core.reconfiguration.upgrades import older_patch_warnings
 from clusters.core.request import ClusterRequest
 from clusters.models import Snapshot
 from clusters.queries.advisory import refuse_unaccepted, report_advisory
+from clusters.queries.backups.former_settings import former_settings_notes
 from clusters.queries.backups.newer_data import (
     left_behind_warnings,
 )
@@ -52,12 +54,13 @@ class RestorePreview:
 
 
 def successor_notes(row: Snapshot, data_of: str = "") -> Iterator[Problem]:
-    """Yield what the old cluster's clients must know.
+    """Yield what the old cluster's clients and its operator must know.
 
     `data_of` is the cluster that was asked for. After a cut-over, the row is another's.
     """
     if data_of in {"", row.cluster_name}:
         yield from left_behind_warnings(row)
+        yield from former_settings_notes(row)
     if row.manifest["authentication"] and takes_over_clients(row):
         yield restart_clients_warning()
 
@@ -76,6 +79,9 @@ def build_restore_request(
     request = _resolve_version(settings, default).apply(default)
     if problems := (*lost_problems(row), *snapshot_problems(request, manifest)):
         raise SpecError(problems)
+    if settings.version:  # a note: no running cluster changes
+        older = older_patch_warnings(str(manifest.etcd_version), request.version)
+        report_advisory(as_advisory(older))
     # The panel's own snapshots are restored with the release that wrote them.
     is_picked = settings.version or manifest.uploaded or manifest.external
     version = known_version(request.version)

@@ -16,6 +16,7 @@ from clusters.core.reconfiguration.options import QUOTA, Options
 from clusters.core.request import ClusterRequest, capabilities_of
 from clusters.core.spec import ClusterSpec
 from clusters.models import Cluster, Host, Operation, Snapshot
+from clusters.queries.backups.former_settings import find_former_settings, is_deleted
 from clusters.queries.backups.restore_tls import RestoredCas, default_tls
 from clusters.queries.hosts.candidates import host_candidates
 
@@ -80,10 +81,12 @@ def request_from_snapshot(
 
 
 def _defragments(row: Snapshot) -> bool:
-    """Follow the snapshot's cluster while the panel runs it; manifests do not say."""
+    """Follow the snapshot's cluster, if the panel runs or ran it."""
     for source in Cluster.objects.filter(name=row.cluster_name):
         if source.is_managed and str(source.pk) == row.cluster_uuid:
             return hasattr(source, "auto_defragmentation")
+    if former := find_former_settings(row):
+        return former.defragment is not None
     return DEFAULT_FLAGS["auto_defragment"]
 
 
@@ -110,18 +113,12 @@ def takes_over_clients(row: Snapshot) -> bool:
     An external cluster is usually restored to replace it, even while it is connected.
     """
     manifest = Manifest.from_json(row.manifest)
-    return bool(manifest.external) or (_is_deleted(row) and not manifest.uploaded)
-
-
-def _is_deleted(row: Snapshot) -> bool:
-    """Return whether the old cluster is gone, so the new one takes its clients."""
-    same_name = Cluster.objects.filter(name=row.cluster_name)
-    return row.cluster_uuid not in map(str, same_name.values_list("pk", flat=True))
+    return bool(manifest.external) or (is_deleted(row) and not manifest.uploaded)
 
 
 def _old_ports(row: Snapshot) -> tuple[tuple[int, int], ...]:
     """Return the ports of the snapshot's cluster, if that was deleted."""
-    if not _is_deleted(row) or row.manifest.get("external"):
+    if not is_deleted(row) or row.manifest.get("external"):
         return ()
     pairs = row.manifest.get("ports") or _planned_ports(row)
     if not isinstance(pairs, list) or not all(map(_is_port_pair, pairs)):

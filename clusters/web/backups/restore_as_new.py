@@ -137,7 +137,7 @@ def form_context(
     quota = raised_quota(default.options, row.size)
     options = {**default.options, **({QUOTA: quota} if quota else {})}
     values: dict[str, Any] = {
-        "name": _new_name(row, source),
+        "name": _new_name(source),
         # A clone chooses it for its hosts.
         "version": default.version if clone_notes is None else "",
         "size": default.size,
@@ -275,8 +275,6 @@ def _was_sent(request: HttpRequest) -> bool:
     }
 
 
-def _new_name(row: Snapshot, name: str) -> str:
-    """Suggest a free name; an uploaded snapshot keeps its cluster's if available."""
-    if row.manifest.get("uploaded") and not queries.is_taken(name):
-        return name
-    return queries.free_name(name[:36])
+def _new_name(name: str) -> str:
+    """Suggest the old cluster's name, or else a free one."""
+    return queries.free_name(name[:36]) if queries.is_taken(name) else name
