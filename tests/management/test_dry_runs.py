@@ -114,3 +114,18 @@ def test_a_recovery_runs_the_steps_of_its_dry_run(manage, world, read_only_api):
     assert [step for step in planned(plan) if step["kind"] != "remove_member"] == [
         step for step in steps_of("recover") if step["kind"] != "remove_member"
     ]
+
+
+def test_the_dry_run_of_a_moment_lists_its_errors_as_the_others_do(read_only_api):
+    row = Snapshot.objects.get()
+    Snapshot.objects.update(manifest=row.manifest | {"size": 1 << 40})
+    path = "/clusters/a/restore/?dry_run=true"
+    body = {"in_place": True, "revision": row.revision}
+
+    def read_codes(**more):
+        answer = read_only_api.post(path, body | more)
+        assert answer.status_code == 200
+        return {one["code"] for own in answer.json()["errors"].values() for one in own}
+
+    assert "exceeds_quota" in (codes := read_codes())
+    assert read_codes(accept=sorted(codes)) == set()

@@ -61,10 +61,12 @@ def client_notes_field(*, required: bool = True) -> ListField:
     )
 
 
-def dry_run_errors() -> Any:
+def dry_run_errors(*, required: bool = True) -> Any:
     """Build the `errors` field of a dry run."""
     help_text = "The errors that the real request would return."
-    return DictField(child=FoundAnswer(many=True), help_text=help_text)
+    return DictField(
+        child=FoundAnswer(many=True), required=required, help_text=help_text
+    )
 
 
 class AdvisoryAnswer(Answer):

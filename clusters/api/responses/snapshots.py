@@ -176,6 +176,7 @@ class RewindPreviewAnswer(Answer):
     )
     source = described("The snapshot to rewind. Empty: a new one is taken first.")
     reachability = CharField(required=False, help_text=_REACHABILITY)
+    errors = dry_run_errors(required=False)
 
 
 @derived_from(RangeView)

@@ -17,6 +17,7 @@ from clusters.actions.backups.restore_dry_run import (
     preview_point_in_place,
 )
 from clusters.api.base import parse_query
+from clusters.api.errors import group_by_field
 from clusters.api.requests.members import DryRunQuery
 from clusters.api.requests.point_in_time import PastRestoreBody
 from clusters.api.responses.base import serialize
@@ -28,7 +29,6 @@ from clusters.api.views.changes import (
     accepted_response,
     idempotency_key,
 )
-from clusters.core.errors import SpecError
 from clusters.queries.backups.dry_runs import restore_notes
 from clusters.queries.backups.point_in_time_checks import (
     check_as_new,
@@ -75,8 +75,7 @@ class PointInTimeRestore(ClusterApiView):
                 preview, problems = preview_point_in_place(
                     actor, name, moment, preview, accept
                 )
-                if problems:
-                    raise SpecError(problems)
+                notes["errors"] = group_by_field(problems)
                 notes["client_notes"] = restore_notes(
                     name, raises=params["raise_revision"]
                 )
