@@ -31,7 +31,9 @@ from clusters.models.guards.panel_state import may_make_changes
 from clusters.models.maintenance import get_zone_names
 from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
 from clusters.queries import maintenance
+from clusters.queries.advisory import report_advisory
 from clusters.queries.members.change_requests import ChangeRequest
+from clusters.queries.rollouts.waiting import rollout_notes
 
 log = logging.getLogger(__name__)
 
@@ -96,6 +98,7 @@ def set_auto_defragmentation(
     """Turn it on or off. A threshold that is not given stays as it is."""
     cluster = find_cluster(name)
     rows = AutoDefragmentation.objects.filter(cluster=cluster)
+    report_advisory(rollout_notes(name) if enabled != rows.exists() else ())
     if not enabled:
         with transaction.atomic():
             rows.delete()

@@ -24,6 +24,7 @@ from clusters.models import Cluster, Installation, Member
 from clusters.models.auth import known_clients
 from clusters.queries.backups.destinations import clusters_without_key_copy
 from clusters.queries.exports import Export, export_cluster
+from clusters.queries.rollouts.waiting import rollout_notes
 
 
 def preview_delete_problems(actor: Actor, name: str) -> list[Problem]:
@@ -57,6 +58,7 @@ def preview_delete_problems_of(
             problems[cluster].append(other_home_problem(names))
         if _loses_certificates(cluster):
             problems[cluster].append(CERTIFICATES_END)
+        problems[cluster] += rollout_notes(cluster.name, ends_service=True)
     return problems
 
 

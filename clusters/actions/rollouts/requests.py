@@ -143,6 +143,7 @@ def control_rollout(
 
 def _change_state(row: Rollout, state: str, sources: Sequence[str]) -> None:
     rows = Rollout.objects.filter(pk=row.pk)
+    rows.filter(state__in=OPEN_STATES).exclude(state=state).update(message={})
     if not rows.filter(state__in=(state, *sources)).update(state=state):
         text = say("The rollout has already ended: {state}.", state=row.state)
         raise ConflictError(text, code="rollout_over")

@@ -70,10 +70,10 @@ _BUSY_CODES = ("operation_running", "changed_meanwhile")
 
 
 class _WaitError(Exception):
-    """The rollout cannot go on yet."""
+    """The rollout cannot go on yet. `why` is untrue after the time `until`."""
 
-    def __init__(self, why: Text = NOTHING) -> None:
-        self.why = why
+    def __init__(self, why: Text = NOTHING, until: datetime | None = None) -> None:
+        self.message = why.as_json() | ({"until": until.timestamp()} if until else {})
 
 
 def advance_rollouts() -> None:
@@ -101,10 +101,11 @@ def _take_step(pk: uuid.UUID) -> bool:
             return False
         if turn := rollout.turns.filter(state__in=OPEN_STATES).first():
             _advance(rollout, turn, state.epoch)
+            _end_wait(rollout)
         else:
             _finish(rollout)
     except _WaitError as wait:
-        running.filter(owner=owner).update(message=wait.why.as_json())
+        running.filter(owner=owner).update(message=wait.message)
         return False
     finally:
         Rollout.release(row, owner)
@@ -114,6 +115,10 @@ def _take_step(pk: uuid.UUID) -> bool:
 def _held(rollout: Rollout) -> QuerySet[Rollout]:
     """Select the rollout, unless another worker has taken it over."""
     return Rollout.objects.filter(pk=rollout.pk, owner=rollout.owner)
+
+
+def _end_wait(rollout: Rollout) -> None:
+    _held(rollout).filter(state=RolloutState.RUNNING).update(message={})
 
 
 def _advance(rollout: Rollout, turn: RolloutTurn, epoch: int) -> None:
@@ -289,6 +294,7 @@ class _Turn:
         row = Rollout.objects.filter(pk=self._rollout.pk, state=RolloutState.RUNNING)
         if not Rollout.renew(row, self._rollout.owner, LEASE):
             raise _WaitError
+        _end_wait(self._rollout)
         self._save(state=RolloutState.RUNNING)
         return True
 
@@ -297,7 +303,7 @@ class _Turn:
             opens_at := MaintenanceWindow.find_next_opening(cluster_uuid)
         ):
             self._save(since=None)
-            raise _WaitError(describe_wait(self._name, opens_at))
+            raise _WaitError(describe_wait(self._name, opens_at), opens_at)
 
     def _require_unchanged(self, kind: str) -> Stored:
         stored, turn = load_definitions([self._name]).get(self._name), self._turn
@@ -392,7 +398,8 @@ class _Turn:
         state, since = self._read_health()
         if state == ClusterState.UNKNOWN:  # unobserved time does not count
             self._save(healthy_since=None, since=None)
-        elif state != ClusterState.HEALTHY or since > began:
+            raise _WaitError(say("Waiting for {name} to be healthy.", name=self._name))
+        if state != ClusterState.HEALTHY or since > began:
             text = say(
                 "The cluster did not stay healthy after its upgrade: its state changed "
                 "at {when} UTC.",
@@ -400,13 +407,13 @@ class _Turn:
             )
             raise _stop_error(join_sentences(text, self._describe_members(began)))
         ends_at = began + timedelta(seconds=rollout.observe_seconds)
-        if state == ClusterState.UNKNOWN or timezone.now() < ends_at:
+        if timezone.now() < ends_at:
             text = say(
                 "{name} must stay healthy until {when} UTC.",
                 name=self._name,
                 when=f"{ends_at:%Y-%m-%d %H:%M:%S}",
             )
-            raise _WaitError(text)
+            raise _WaitError(text, ends_at)
 
     def _describe_members(self, since: datetime | None = None) -> Text:
         """Name the members that do not serve now, or that did not since that time."""

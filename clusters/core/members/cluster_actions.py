@@ -34,6 +34,21 @@ _PAUSE_ON_FAILURE = Argument(
     label=say("If a member fails to start, pause and let me decide"),
     help=say("If a member does not start, pause instead of rolling back all members."),
 )
+_ONLY_MEMBER_CHANGES = say(
+    "The only member restarts with this change. If it does not start, the change is "
+    "rolled back."
+)
+# For both an upgrade and a downgrade that was given such a release
+OLDER_PATCH_PAGE = PageText(
+    title=say("Downgrade {name}"),
+    description=say(
+        "Members restart one at a time with an older patch release, the leader last. "
+        "If one does not start, all changes are rolled back."
+    ),
+    single_description=_ONLY_MEMBER_CHANGES,
+    button=say("Downgrade to {version}"),
+    icon="down",
+)
 _VERSION_ARGUMENTS = (
     Argument(
         name="version",
@@ -404,6 +419,7 @@ CLUSTER_ACTIONS = (
                 "Members restart one at a time with the new settings, the leader last. "
                 "If one does not start, all changes are rolled back."
             ),
+            single_description=_ONLY_MEMBER_CHANGES,
             button=say("Change the options"),
         ),
     ),
@@ -440,6 +456,7 @@ CLUSTER_ACTIONS = (
                 "Members restart one at a time with the new bind address, the leader "
                 "last. If one does not start, all changes are rolled back."
             ),
+            single_description=_ONLY_MEMBER_CHANGES,
             button=say("Change the bind address"),
         ),
     ),
@@ -458,9 +475,10 @@ CLUSTER_ACTIONS = (
         page=PageText(
             title=say("Upgrade {name}"),
             description=say(
-                "Members restart one at a time with the newer version, the leader "
+                "Members restart one at a time with the new version, the leader "
                 "last. If one does not start, all changes are rolled back."
             ),
+            single_description=_ONLY_MEMBER_CHANGES,
             button=say("Upgrade to {version}"),
             icon="up",
         ),
@@ -483,6 +501,7 @@ CLUSTER_ACTIONS = (
                 "etcd first prepares the data for the older version. Then members "
                 "restart with it one at a time, the leader last."
             ),
+            single_description=_ONLY_MEMBER_CHANGES,
             button=say("Downgrade to {version}"),
             icon="down",
         ),
@@ -506,6 +525,7 @@ CLUSTER_ACTIONS = (
                 "serving. Without a quorum, only the members that hang or have stopped "
                 "restart."
             ),
+            single_description=say("The only member restarts. It keeps its data."),
             button=say("Restart all members"),
             icon="again",
         ),
@@ -643,6 +663,9 @@ CLUSTER_ACTIONS = (
             description=say(
                 "Members are defragmented one at a time, the leader last. Each pauses "
                 "while its database file is rewritten, so the leader hands over first."
+            ),
+            single_description=say(
+                "The only member pauses while its database file is rewritten."
             ),
             button=say("Defragment"),
             icon="rows",

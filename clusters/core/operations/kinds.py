@@ -810,9 +810,24 @@ OPERATIONS |= {
     "copy keys": _variant(
         "import_keys", title=lambda name: say("Copy keys into {name}", name=name)
     ),
+    # An upgrade that was given an older patch. It needs no step of a downgrade.
+    "patch downgrade": _variant(
+        "upgrade",
+        **{
+            name: getattr(OPERATIONS["downgrade"], name)
+            for name in ("title", "watch_label", "success", "progress_message")
+        },
+    ),
     "rename": _variant(
         "import_keys", title=lambda name: say("Rename keys of {name}", name=name)
     ),
+}
+# By kind: the field whose presence in a request selects a variant, and that variant
+_MARKED_VARIANTS = {
+    "snapshot": ("analysis", "analysis"),  # which is not a backup
+    "disconnect": ("hand_over", "hand-over"),
+    "upgrade": ("older_patch", "patch downgrade"),
+    "prove": (DRILL, DRILL),
 }
 # The first of these fields that a restore's request has selects its variant.
 _RESTORE_VARIANTS = {
@@ -828,12 +843,8 @@ def get_variant(kind: str, request: Mapping[str, Any]) -> str:
     if kind == "import_keys":
         copy = "copy keys" if request.get("is_copy") else kind
         return "rename" if request.get("options", {}).get("rename") else copy
-    if kind == "snapshot" and "analysis" in request:  # which is not a backup
-        return "analysis"
-    if kind == "disconnect" and "hand_over" in request:
-        return "hand-over"
-    if kind == "prove" and DRILL in request:
-        return DRILL
+    if kind in _MARKED_VARIANTS and _MARKED_VARIANTS[kind][0] in request:
+        return _MARKED_VARIANTS[kind][1]
     rows = _RESTORE_VARIANTS.items() if kind == "restore" else ()
     return next((variant for field, variant in rows if request.get(field)), kind)
 

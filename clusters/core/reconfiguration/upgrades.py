@@ -12,7 +12,7 @@ from clusters.core.discovery.compatibility import (
     check_store_support,
 )
 from clusters.core.discovery_config import StoreProtocol
-from clusters.core.errors import Problem
+from clusters.core.errors import Problem, warning_problem
 from clusters.core.etcd.images import image_problems, image_version, split_reference
 from clusters.core.etcd.options import option_problems
 from clusters.core.etcd.releases import MINOR_RELEASES, Version
@@ -48,7 +48,7 @@ def find_upgrade_path(current: Version, goal: Version) -> tuple[UpgradeHop, ...]
     if not {current.major_minor, goal.major_minor} <= MINOR_RELEASES.keys():
         return ()
     if goal.major_minor == current.major_minor:
-        return (_patch_hop(goal),) if goal != current else ()
+        return (_patch_hop(current, goal),) if goal != current else ()
     return (
         tuple(_upgrade_hops(current, goal))
         if goal > current
@@ -72,6 +72,26 @@ def default_upgrade_target(current: str) -> str:
 def is_behind(current: str) -> bool:
     """Return whether the panel knows a newer release."""
     return default_upgrade_target(current) != current
+
+
+def is_older_patch(current: str, goal: str) -> bool:
+    """Return whether `goal` is an earlier release of the same minor version."""
+    now, wanted = Version.parse(current), Version.parse(goal)
+    return bool(
+        now and wanted and wanted < now and wanted.major_minor == now.major_minor
+    )
+
+
+def older_patch_warnings(current: str, goal: str) -> Iterator[Problem]:
+    """Warn about an older patch, where the request does not say "downgrade"."""
+    if is_older_patch(current, goal):
+        text = say(
+            "etcd {version} is older than {now}, so this is a downgrade. The cluster "
+            "goes without the fixes of the releases after {version}.",
+            version=goal,
+            now=current,
+        )
+        yield warning_problem("version", "older_patch", text)
 
 
 def default_downgrade_target(current: str) -> str:
@@ -109,8 +129,10 @@ def _downgrade_hops(current: Version, goal: Version) -> Iterator[UpgradeHop]:
         )
 
 
-def _patch_hop(goal: Version) -> UpgradeHop:
+def _patch_hop(current: Version, goal: Version) -> UpgradeHop:
     reason = say("A patch of the same minor version.")
+    if goal < current:
+        reason = say("An older patch of the same minor version.")
     return UpgradeHop(version=str(goal), reason=reason, back=_any_time_message())
 
 
@@ -213,6 +235,7 @@ def _upgrade_direction_problems(
         )
         yield _problem("version_older", text)
         return
+    yield from older_patch_warnings(spec.version, str(target))
     yield from upgrade_path_problems(current, target)
     yield from _removed_feature_problems(spec, target)
 

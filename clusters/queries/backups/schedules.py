@@ -21,6 +21,7 @@ from clusters.models.change_log import load_window
 from clusters.models.snapshot import find_lost_keys
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_rows
 from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.rollouts.waiting import rollout_notes
 from clusters.queries.texts import translate
 
 MAX_INTERVAL_HOURS = 720
@@ -96,6 +97,7 @@ def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleVi
         *_deletion_warnings(going),
         *_protection_warnings(before, after),
         *(_window_warnings(name, after) if keeps_less_log(before, after) else ()),
+        *(rollout_notes(name) if after != before else ()),
     )
     return replace(after, going=going, problems=problems)
 

@@ -33,7 +33,8 @@ class ChangeRequest:
     endpoint closes. `bind_address` is the new one, as the user wrote it.
 
     `finish`, `undo` and `at_once` chose the kind of a TLS change. Its first stage may
-    bring the user's own CA, which is never stored with the request.
+    bring the user's own CA, which is never stored with the request. `by_rollout` means
+    that a rollout asks for it, and no user.
     """
 
     kind: OperationKind
@@ -55,6 +56,7 @@ class ChangeRequest:
     finish: bool = False
     undo: bool = False
     at_once: bool = False
+    by_rollout: bool = False
     ca_certificate: str = field(default="", repr=False)
     ca_key: str = field(default="", repr=False)
 

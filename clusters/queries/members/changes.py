@@ -42,6 +42,7 @@ from clusters.core.plan import Plan, format_plan
 from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.reconfiguration.options import changed_options
 from clusters.core.reconfiguration.space import find_changed
+from clusters.core.reconfiguration.upgrades import is_older_patch
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
@@ -90,6 +91,7 @@ from clusters.queries.members.validation import (
 from clusters.queries.members.wal_replay import build_replay_request
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
 from clusters.queries.provisioning.supplied_ca import added_name_problems
+from clusters.queries.rollouts.waiting import rollout_notes
 from clusters.queries.tls.delivery import unknown_ca_warnings
 
 _EMPTY_REQUEST: Mapping[str, Any] = {"members": (), "strangers": (), "again": ()}
@@ -102,6 +104,13 @@ _MEMBERSHIP_KINDS = {
 }
 _RELEASE_KINDS = {OperationKind.UPGRADE, OperationKind.DOWNGRADE}
 TLS_KINDS = frozenset(map(OperationKind, Stage))
+# A waiting rollout stops after these: its plan is for another definition.
+_DEFINITION_KINDS = {
+    *_MEMBERSHIP_KINDS,
+    *_RELEASE_KINDS,
+    *(OperationKind.CONFIGURE, OperationKind.BIND, OperationKind.ENABLE_TLS),
+    OperationKind.MOVE,
+}
 _PROCESS_KINDS = {OperationKind.START, OperationKind.STOP, OperationKind.RESTART}
 _NEEDS_NO_QUORUM = {
     OperationKind.START,
@@ -238,7 +247,10 @@ def member_change(
         if _needs_quorum(context, request["members"]):
             problems += tuple(_quorum_problems(context, tolerance))
         problems += tuple(added_name_problems(spec, target, "members"))
-        problems += tuple(unknown_ca_warnings(cluster, steps))
+        problems += (
+            *unknown_ca_warnings(cluster, steps),
+            *_rollout_notes(context, target),
+        )
     named = tuple(request["members"])
     joining = [
         m for m in target.peers if not m.counts_toward_size and m.name not in named
@@ -288,6 +300,17 @@ def _validate(context: ChangeContext) -> tuple[Problem, ...]:
     if needs_members and spec.is_stopped and not context.observed.serving:
         return (stopped_problem(spec.name),)
     return tuple(VALIDATORS[kind](context))
+
+
+def _rollout_notes(context: ChangeContext, target: ClusterSpec) -> list[Problem]:
+    spec, kind = context.spec, context.change_request.kind
+    if context.change_request.by_rollout:
+        return []
+    if kind in {OperationKind.STOP_CLUSTER, OperationKind.STOP}:
+        return rollout_notes(spec.name, ends_service=True)
+    changes_options = kind == OperationKind.FIX_SPACE and bool(target.rounds)
+    is_changed = kind in _DEFINITION_KINDS or changes_options
+    return rollout_notes(spec.name) if is_changed else []
 
 
 def _with_own_fields(
@@ -482,6 +505,8 @@ def _build_request(
         }
         if context.change_request.kind == OperationKind.UPGRADE:
             target_fields |= build_replay_request(context.spec, target_version(context))
+            if is_older_patch(context.spec.version, target_version(context)):
+                target_fields["older_patch"] = True
         members = get_rollout_order(context.spec, context.observed)
         return (), {
             **_EMPTY_REQUEST,

@@ -34,6 +34,7 @@ from clusters.core.reconfiguration.upgrades import (
     default_upgrade_target,
     downgrade_problems,
     host_release_problems,
+    is_older_patch,
     upgrade_problems,
 )
 from clusters.core.reconfiguration.wal_replay import is_step_to, marked_problem
@@ -166,6 +167,8 @@ def _validate_upgrade(context: ChangeContext) -> Iterator[Problem]:
     yield from upgrade_problems(
         context.spec, goal, context.change_request.image, context.observed.releases
     )
+    if is_older_patch(context.spec.version, goal):
+        yield from mixed_release_problems(context.spec, goal)
     if context.has_authentication:
         yield from authentication_problems(context.spec.version, goal)
     if is_step_to("3.6", context.spec.version, goal) and (

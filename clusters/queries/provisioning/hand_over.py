@@ -16,6 +16,7 @@ from clusters.models.secrets.credentials import LoginLostError
 from clusters.models.tls.key_backups import current_backups
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.provisioning.removals import preview_removal
+from clusters.queries.rollouts.waiting import rollout_notes
 from clusters.queries.texts import translate
 from clusters.queries.tls.expiry import certificate_expiry
 
@@ -64,6 +65,7 @@ def preview_hand_over(name: str) -> HandOverView:
         endpoints=tuple(spec.published_client(m).url for m in spec.voters),
         certificates_expire_at=expires_at,
         notes=(
+            *(note.text for note in rollout_notes(name, ends_service=True)),
             *_tls_notes(name, expires_at, destinations),
             *_member_notes(spec),
             *_dependency_notes(spec),

@@ -56,6 +56,7 @@ class MemberOperation:
             size=self.size,
             hosts=tuple(self.hosts),
             bind_address=self.bind_address,
+            by_rollout=True,
         )
 
     def is_in_effect(self, spec: ClusterSpec) -> bool:  # noqa: PLR0911 (one per kind)
@@ -67,6 +68,8 @@ class MemberOperation:
                     "",
                     spec.image,
                 )
+            case OperationKind.DOWNGRADE:
+                return spec.version == self.version and self.image in ("", spec.image)
             case OperationKind.RESIZE:
                 return spec.size == self.size == len(spec.peers)
             case OperationKind.MOVE:
@@ -176,6 +179,7 @@ def find_overwritten(
     if isinstance(change, MemberOperation):
         names += [*change.container, *(["options"] if change.options else [])]
         names += ["bind_address"] if change.bind_address else []
+        names += ["version"] if change.kind == OperationKind.DOWNGRADE else []
     return [name for name in names if name in before and before[name] != now[name]]
 
 
@@ -183,6 +187,8 @@ def get_title(change: Change) -> Text:  # noqa: PLR0911 (one per kind)
     match change:
         case MemberOperation(kind=OperationKind.UPGRADE):
             return say("Upgrade to {version}", version=change.version)
+        case MemberOperation(kind=OperationKind.DOWNGRADE):
+            return say("Downgrade to {version}", version=change.version)
         case MemberOperation(kind=OperationKind.RESIZE):
             return say("Change the number of members to {size}", size=change.size)
         case MemberOperation(kind=OperationKind.MOVE):

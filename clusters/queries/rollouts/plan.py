@@ -68,6 +68,7 @@ from clusters.queries.rollouts.definitions import (
     find_unfinished,
     load_definitions,
 )
+from clusters.queries.rollouts.waiting import ROLLOUT_STOPS
 from clusters.queries.texts import translate
 
 SHRINKS, NOBODY_MOVES = "shrinks", "nobody_moves"
@@ -238,7 +239,8 @@ class _Planner:
         differing = {name.partition(".")[0] for name in plan.differences}
         if "snapshots" in differing:
             plan.changes.append(Schedule(wanted["snapshots"]))
-            plan.problems += preview_schedule(plan.name, wanted["snapshots"]).problems
+            found = preview_schedule(plan.name, wanted["snapshots"]).problems
+            plan.problems += [each for each in found if each.code != ROLLOUT_STOPS]
         plan.problems += _threshold_problems(wanted, is_on=current["auto_defragment"])
         if differing & {"auto_defragment", THRESHOLDS}:
             is_on = wanted.get("auto_defragment", True)
@@ -268,9 +270,10 @@ class _Planner:
             self._spec = with_settings(replace(self._spec, options=target), container)
         for version in hops:
             image = self._wanted.get("image", "") if version == hops[-1] else ""
-            self._add(
-                MemberOperation(OperationKind.UPGRADE, version=version, image=image)
-            )
+            older = list(upgrades.older_patch_warnings(self._spec.version, version))
+            kind = OperationKind.DOWNGRADE if older else OperationKind.UPGRADE
+            self._plan.problems += older
+            self._add(MemberOperation(kind, version=version, image=image))
             self._spec = upgrades.with_version(self._spec, version, image)
         if is_late:
             self._add(configure)
@@ -289,7 +292,11 @@ class _Planner:
         current, target = Version.parse(self._spec.version), Version.parse(goal)
         if errors := [p for p in version_problems(goal) if not p.can_accept]:
             raise SpecError(errors)
-        if current is None or target is None or target < current:
+        if (
+            current is None
+            or target is None
+            or target.major_minor < current.major_minor
+        ):
             text = say(
                 "etcd {version} is older than {now}. Request a downgrade instead.",
                 version=goal,

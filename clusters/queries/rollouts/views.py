@@ -1,6 +1,7 @@
 """Plans and rollouts, for display."""
 
 import json
+import math
 import uuid
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
@@ -9,6 +10,7 @@ from typing import Any
 
 from django.db.models import Exists, OuterRef, QuerySet
 from django.db.models.functions import Now
+from django.utils import timezone
 
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.etcd.options import OPTIONS
@@ -341,10 +343,7 @@ def _describe(row: Rollout, operations: dict[str, dict[str, Any]]) -> RolloutVie
         kind=row.kind,
         state=row.state,
         is_over=row.state not in OPEN_STATES,
-        # What it waited for before a pause is out of date.
-        message=""
-        if row.state == RolloutState.PAUSED
-        else translate_stored(row.message),
+        message="" if _has_wait_ended(row) else translate_stored(row.message),
         actor=row.actor_name,
         observe_seconds=row.observe_seconds,
         in_window=row.in_window,
@@ -352,6 +351,12 @@ def _describe(row: Rollout, operations: dict[str, dict[str, Any]]) -> RolloutVie
         finished_at=row.finished_at,
         clusters=tuple(turns),
     )
+
+
+def _has_wait_ended(row: Rollout) -> bool:
+    """The next step may be slow to replace the message, or no worker may run."""
+    is_over = row.message.get("until", math.inf) <= timezone.now().timestamp()
+    return is_over or row.state == RolloutState.PAUSED
 
 
 def _describe_change(change: Change) -> ChangeView:

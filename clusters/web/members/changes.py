@@ -20,10 +20,12 @@ from clusters.actions.members.declared import ActionCall, ActionPlan
 from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
 from clusters.core.etcd.topology import SIZES
 from clusters.core.keys import extract_certificates
+from clusters.core.members.cluster_actions import OLDER_PATCH_PAGE
 from clusters.core.members.declaration import Argument, ClusterAction, PageText
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind
 from clusters.core.provisioning.fields import FieldKind
+from clusters.core.reconfiguration.upgrades import is_older_patch
 from clusters.core.text import Text, say
 from clusters.models.guards.external_rules import require_permitted
 from clusters.models.operation import OperationKind
@@ -219,9 +221,11 @@ def _fill_placeholders(text: Text, plan: ActionPlan) -> str:
     )
 
 
-def _description(text: PageText, cluster: str) -> Text:
-    if text.external_description and not queries.cluster_row(cluster).is_managed:
+def _description(text: PageText, plan: ActionPlan) -> Text:
+    if text.external_description and not queries.cluster_row(plan.cluster).is_managed:
         return text.external_description
+    if text.single_description and plan.ledger.now.voters == 1:
+        return text.single_description
     return text.description
 
 
@@ -238,6 +242,8 @@ def _render_change(
         text for flag, text in action.pages_by_flag.items() if call.values[flag]
     )
     text = next(variants, action.page)
+    if isinstance(plan, MemberChange) and is_older_patch(plan.runs, plan.version):
+        text = OLDER_PATCH_PAGE
     if names := _absent_members(call, plan):
         title, button = (
             say("Restart {name}?", name=names),
@@ -258,7 +264,7 @@ def _render_change(
         "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),
         "kind": action.kind,
         "title": _fill_placeholders(text.title, plan),
-        "does": translate(_description(text, call.cluster)),
+        "does": translate(_description(text, plan)),
         "button": _fill_placeholders(text.button, plan),
         "icon_of_button": text.icon,
         "foot": translate(text.footnote),

@@ -352,3 +352,16 @@ def test_the_default_is_a_release_that_the_hosts_have(current, kind, versions, g
     (problem,) = upgrades.host_release_problems(hosts, "3.7.4")
     assert "vm1, vm2 do not have etcd 3.7.4" in str(problem.text)
     assert "ETCDPANEL_ETCD_DIRS" in str(problem.text)
+
+
+def test_an_upgrade_to_an_older_patch_is_called_a_downgrade(begin, change, ann):
+    begin()
+    assert get_rejection_codes("upgrade", version="3.5.30") == ["older_patch"]
+    for query in ({}, {"part": "live"}):
+        page = Visitor(ann).get("/clusters/a/upgrade/", version="3.5.30", **query)
+        assert page.root.one("h1").text == "Downgrade a"
+        assert "etcd 3.5.30 is older than 3.5.36" in page.text
+        assert "Upgrade to" not in page.text
+    done = change("upgrade", version="3.5.30", accept=["older_patch"])
+    assert (done.state, done.title) == ("succeeded", "Downgrade a")
+    assert current_versions() == ("3.5.30", {"3.5.30"})
