@@ -17,6 +17,7 @@ from clusters.engine import sweep
 from clusters.engine.worker_requests import answer_request
 from clusters.etcd.fake_auth_store import FakeAuthStore
 from clusters.models import AuthEvent, Cluster, Operation, Snapshot, WorkerRequest
+from clusters.queries.advisory import collect_advisory
 from clusters.queries.authentication import auth_events, is_auth_enabled
 from tests.engine.conftest import ACTOR
 from tests.support.commands.interrupts import interrupted
@@ -72,6 +73,7 @@ def test_with_tls_the_missing_users_are_created_and_no_password(with_tls):
     assert state.users == {
         "app": ("all-keys",),
         "job": ("all-keys",),
+        "panel": ("root",),
         "root": ("root",),
     }
     assert state.roles["all-keys"] == (FULL_ACCESS,)
@@ -248,3 +250,30 @@ def test_no_password_is_readable_in_the_database(cluster, monkeypatch, capsys):
     assert "clusters.logintrial" in dump
     assert "hunter2" not in dump
     assert Cluster.objects.get().login.password not in dump
+
+
+@pytest.mark.parametrize(
+    ("tls", "certificate", "roles", "noted"),
+    [
+        (True, "", ("root",), False),
+        (True, "panel", None, True),
+        (False, "", None, True),
+    ],
+)
+def test_enabling_keeps_the_access_of_etcdctl_or_says_that_it_ends(
+    form, tls, certificate, roles, noted
+):
+    form(tls=tls)
+    if certificate:
+        issue_certificate(ACTOR, "a", name=certificate)
+    with collect_advisory() as found:
+        state = change(
+            "enable",
+            accept=(
+                *ENABLING_WARNINGS,
+                "certificates_refused",
+                "go_clients_must_restart",
+            ),
+        )
+    assert state.users.get("panel") == roles
+    assert ("etcdctl_denied" in [note.code for note in found]) == noted
