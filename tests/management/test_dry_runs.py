@@ -69,7 +69,7 @@ def test_a_viewer_previews_a_moment_but_cannot_restore_it(path, body):
     body = {"revision": Snapshot.objects.get().revision, **body}
     if "in_place" in body:
         refused = api.post(f"{path}?dry_run=true", body)
-        assert refused.json()["code"] == "empties_cluster"
+        assert "empties_cluster" in str(refused.json()["errors"])
         body |= ACCEPT
     answer = api.post(f"{path}?dry_run=true", body)
     assert (answer.status_code, answer.json().get("revision")) == (

@@ -2,12 +2,15 @@
 
 import shutil
 from datetime import timedelta
+from io import StringIO
 
 import pytest
 from django.core.management import call_command
 from django.utils import timezone
 
 from clusters import actions, queries, tasks
+from clusters.actions.backups import listing
+from clusters.actions.backups.point_in_time_restore import restore_point_as_new
 from clusters.backups.destination import SnapshotDestination
 from clusters.core.backups.destinations import (
     DestinationAddress,
@@ -17,16 +20,12 @@ from clusters.core.errors import NotFoundError, SpecError
 from clusters.engine import wiring
 from clusters.engine.backups import destination_sync, sync_process
 from clusters.management.commands import add_destination
-from clusters.models import Destination, Snapshot
+from clusters.models import Cluster, Destination, Operation, Snapshot
+from clusters.queries.backups.point_in_time_checks import Moment
+from clusters.queries.lookup import find_snapshot
 from tests.engine.conftest import ACTOR
 from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.panel_archives import PASSPHRASE, passphrase_file  # noqa: F401 (a fixture)
-from io import StringIO
-from clusters.actions.backups import listing
-from clusters.actions.backups.point_in_time_restore import restore_point_as_new
-from clusters.models import Cluster, Operation
-from clusters.queries.backups.point_in_time_checks import Moment
-from clusters.queries.lookup import find_snapshot
 
 
 @pytest.fixture
@@ -317,7 +316,7 @@ def test_nothing_says_no_snapshots_before_a_destination_was_listed(
     out = StringIO()
     call_command("list_snapshots", stdout=out, stderr=out)
     assert (note in out.getvalue(), "No snapshots" in out.getvalue()) == (True, False)
-    with pytest.raises(SpecError, match=note):
+    with pytest.raises(SpecError, match="has not been listed yet"):
         find_snapshot("a")
     sync_destinations()
     assert note not in admin_client.get("/snapshots/").text

@@ -1,5 +1,7 @@
 """A cluster that replaces a deleted one gets its settings, or is told what it lacks."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusters import actions
@@ -10,7 +12,6 @@ from clusters.actions.automatic_maintenance import (
 )
 from clusters.actions.health.automation import change_cluster
 from clusters.actions.provisioning.protection import set_protected
-from clusters.actions.submission import Actor
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.queries.advisory import collect_advisory
@@ -58,7 +59,7 @@ def test_a_deleted_cluster_returns_with_its_name_and_its_last_settings(
     page = Visitor(ann).get(f"/snapshots/{taken.pk}/restore/")
     assert page.root.one("input", name="name")["value"] == "a"
     assert "keeps the maintenance window, sun 02:00–04:00 UTC" in page.text
-    operation, notes = restore(taken, actor=(actor := Actor(via=ACTOR.via, key="k")))
+    operation, notes = restore(taken, actor=(actor := replace(ACTOR, key="k")))
     assert finish(operation).state == "succeeded"
     assert read_settings() == settings_of_a
     assert not Cluster.objects.get().is_repair_paused

@@ -1,10 +1,13 @@
 """A member's menu offers what its state allows, and the cure for that state."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusters import queries
 from clusters.engine import sweep
 from clusters.queries import ChangeRequest
+from tests.engine.backups.test_restore import lose_members
 from tests.web.conftest import Visitor
 
 SERVING = ["restart", "stop", "replace", "remove"]
@@ -27,8 +30,7 @@ def read_menu(user, name):
 
 
 def test_a_lost_member_is_replaced_or_removed(cluster, world, ann):
-    world.crash("a-etcd2", 1)
-    world.wipe(cluster.to_spec().volume(cluster.to_spec().member("etcd2")))
+    lose_members(world, "etcd2")
     assert read_menu(ann, "etcd2") == ["replace", "remove"]
     # Without it, the quorum needs each of the others.
     assert set(read_menu(ann, "etcd3")) - {"move-leader"} == {"restart", "stop"}
@@ -48,19 +50,23 @@ def test_a_hung_member_is_restarted(cluster, world, ann):
 def test_without_enough_data_for_a_quorum_the_menu_leads_to_a_recovery(
     form, world, ann, size, lost
 ):
-    spec = form(size=size).to_spec()
-    for number in lost:
-        world.crash(f"a-etcd{number}", 1)
-        world.wipe(spec.volume(spec.member(f"etcd{number}")))
+    form(size=size)
+    lose_members(world, *(f"etcd{number}" for number in lost))
     assert read_menu(ann, "etcd1") == ["recover"]
 
 
-def test_the_member_of_an_unreachable_host_leads_to_that_host(
-    form_on_machines, world, ann
-):
-    form_on_machines(4, 3)
-    sweep.check_hosts()
-    member = queries.cluster_page("a").members[1]
-    world.power_off(member.address)
-    sweep.check_hosts()
-    assert read_menu(ann, member.name) == [member.host, "replace", "remove"]
+@pytest.mark.parametrize(
+    ("cause", "expected"),
+    [
+        ("host_unreachable", ["host", "replace", "remove"]),
+        ("address_not_here", ["replace", "remove"]),
+        ("data_damaged", ["replace", "remove"]),
+        ("definition_outdated", ["adopt"]),
+        ("other_home", []),
+    ],
+)
+def test_a_member_that_cannot_start_is_offered_no_restart(cluster, cause, expected):
+    page = queries.cluster_page("a")
+    first, *others = page.members
+    down = replace(first, status="unreachable", condition="unreachable", cause=cause)
+    assert replace(page, members=(down, *others)).member_menus[0] == (down, expected)
