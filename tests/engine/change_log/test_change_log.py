@@ -9,6 +9,7 @@ from contextlib import closing
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from unittest.mock import patch
 
 import pytest
 from django.db import transaction
@@ -16,6 +17,7 @@ from django.db.models import F
 from django.utils import timezone
 
 from clusters import actions, queries
+from clusters.actions.backups import downloads
 from clusters.actions.backups.point_in_time import (
     preview_point_in_time,
     take_point_in_time_snapshot,
@@ -77,8 +79,6 @@ from tests.support.backups.key_files import flip_byte
 from tests.support.etcd_files.samples import LINES
 from tests.support.external.external_etcd import running_etcd
 from tests.up.panels import until
-from unittest.mock import patch
-from clusters.actions.backups import downloads
 
 broker, etcd, process_host = key_restore.broker, key_restore.etcd, backups.process_host
 connect, keys, log = key_restore.connect, key_restore.keys, change_logs.log

@@ -11,6 +11,8 @@ from django.db.models.functions import Now
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
+from clusters import actions
+from clusters.core.errors import NotFoundError
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.metrics.schedule import Schedule
@@ -21,18 +23,16 @@ from clusters.engine.metrics.clock import ScrapeClock
 from clusters.engine.metrics.scraper import Scraper
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Member, MetricChunk, MetricScrape, Observation
+from clusters.queries import ChangeRequest
+from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.members.rows import member_rows
 from clusters.queries.metrics.recent import recent_metrics
+from tests.engine.conftest import ACTOR
 from tests.engine.metrics.rounds import make_due, scrape, stored
 from tests.support import builders
 from tests.support.health.metric_pages import metrics_page
 from tests.support.health.stored_metrics import store_history
 from tests.up.panels import TIMEOUT_SECONDS, until
-from clusters import actions
-from clusters.core.errors import NotFoundError
-from clusters.queries import ChangeRequest
-from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.members.rows import member_rows
-from tests.engine.conftest import ACTOR
 
 NAMES = ["etcd1", "etcd2", "etcd3"]
 

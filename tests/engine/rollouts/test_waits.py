@@ -45,9 +45,7 @@ def test_the_message_is_gone_before_the_next_cluster_is_checked(observing, monke
     RolloutTurn.objects.filter(cluster_name="a").update(
         healthy_since=timezone.now() - timedelta(seconds=2)
     )
-    Observation.objects.update(
-        since=timezone.now() - timedelta(hours=1)
-    )
+    Observation.objects.update(since=timezone.now() - timedelta(hours=1))
     seen = []
     monkeypatch.setattr(
         runner,
@@ -88,7 +86,9 @@ def test_changes_that_stop_a_waiting_rollout_say_so(observing, run):
 
 
 @pytest.mark.parametrize("kind", ["apply", "upgrade"])
-def test_a_rollout_goes_to_an_older_patch_once_that_is_accepted(fleet, run, world, kind):
+def test_a_rollout_goes_to_an_older_patch_once_that_is_accepted(
+    fleet, run, world, kind
+):
     def start(*accept):
         if kind == "apply":
             content = file_of({"name": "a", "version": "3.5.30"})
