@@ -41,7 +41,7 @@ class Comparison(KeysApiView):
         operation_id="compare_snapshot",
         summary="Compare a snapshot with the cluster's keys",
         description="A snapshot that is only at a destination is downloaded first; "
-        "until then, the answer is 409 `snapshot_downloading`.",
+        "if that takes over 30 s, the answer is 409 `snapshot_downloading`.",
         parameters=[SnapshotComparisonQuery],
         responses=SnapshotComparisonAnswer,
     )

@@ -134,9 +134,10 @@ def test_with_authentication_the_certificate_names_the_panel_user(panel, name, r
         code, _, complaint = remote.run("etcdctl", *options, name, "put", key, "1")
         return complaint if code else "written"
 
-    assert "permission denied" in put("/own/a")
-    access = json.loads(remote.run("export-client-access", name)[1])
-    assert "panel-admin had no permissions" in access["client"]["note"]
+    assert put("/any/a") == "written"  # as the shared user
+    assert "permission denied" in put("/own/a", "--as", "nobody")
+    access = json.loads(remote.run("export-client-access", name, "--as", "nobody")[1])
+    assert "nobody had no permissions" in access["client"]["note"]
     add_user(panel, name, "panel-admin", prefix="/own/")
     assert put("/own/a") == put("/app/a", "--as", "app") == "written"
     assert "permission denied" in put("/app/a")
