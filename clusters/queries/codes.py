@@ -99,6 +99,7 @@ def format_kind(kind: str) -> str:
         "rename": gettext("rename keys"),
         "copy keys": gettext("copy keys"),
         "hand-over": gettext("hand-over"),
+        "patch downgrade": gettext("patch downgrade"),
     }
     return renamed.get(kind) or translate_code(kind)
 

@@ -307,6 +307,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "less_protection": _("backups protect less"),
     "retention_unit_changes": _("the retention changes its unit"),
     "window_shortened": _("these recorded changes are deleted"),
+    "older_patch": _("the cluster goes back to an older release"),
     "upgrade_with_auth": _("etcd does not support this upgrade"),
     "certificates_refused": _("these certificates are refused"),
     "gateway_clients_refused": _(

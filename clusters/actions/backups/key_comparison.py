@@ -6,9 +6,11 @@ from collections import Counter
 from collections.abc import Mapping
 from contextlib import closing
 from dataclasses import asdict, replace
+from functools import partial
 from typing import Any
 
 from clusters.actions.audit import record
+from clusters.actions.backups.downloads import after_downloads
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.lookup import explain_if_stopped, find_cluster
 from clusters.actions.policy import Policy, action
@@ -50,7 +52,7 @@ def compare_snapshot(
 ) -> Comparison:
     """Return one page of the keys that differ; the first page also counts them.
 
-    Raises ConflictError while the snapshot is being copied from a destination.
+    Raises ConflictError if the snapshot takes long to come from a destination.
     """
     cluster, row = find_subjects(actor, name, snapshot_id)
     if problems := list(query_problems(query)):
@@ -73,7 +75,9 @@ def diff_snapshot_key(
         raise SpecError(problems)
     values = from_wire(
         ComparedValues,
-        _ask_worker(COMPARE_VALUES, cluster, {"snapshot": row.key}, query),
+        after_downloads(
+            partial(_ask_worker, COMPARE_VALUES, cluster, {"snapshot": row.key}, query)
+        ),
     )
     details = {"snapshot": str(row.pk), "revision": values.revision}
     record(actor, cluster=cluster, target=key, new=details)
@@ -118,7 +122,9 @@ def compare_source[PartT: ComparisonPart](
     while True:
         # One more key than the page holds shows whether another page follows.
         wanted = replace(query, limit=query.limit + 1 - len(keys))
-        answer = _ask_worker(COMPARE_KEYS, cluster, source, wanted, start)
+        answer = after_downloads(
+            partial(_ask_worker, COMPARE_KEYS, cluster, source, wanted, start)
+        )
         parts.append(part := from_wire(part_type, answer))
         counts.update(asdict(part.counts))
         keys += part.keys

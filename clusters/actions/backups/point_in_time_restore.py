@@ -8,6 +8,7 @@ from django.db import transaction
 
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import add_details
+from clusters.actions.backups.listing import await_first_listings
 from clusters.actions.backups.point_in_time import (
     choose_after_check,
     choose_test_host,
@@ -57,6 +58,7 @@ def restore_point_in_place(
     accept: Sequence[str] = (),
 ) -> Operation:
     """Return a cluster to one of its own moments; `confirm` is its name."""
+    await_first_listings()
     kind, target = OperationKind.RESTORE, moment.parse(name)
     cluster = target.require_cluster()
     require_confirmation(name, confirm)
@@ -93,6 +95,7 @@ def restore_point_as_new(
     settings: RestoreSettings = UNCHANGED,
 ) -> Operation:
     """Create a cluster with the data of a moment. The old one need not exist."""
+    await_first_listings()
     kind, target = OperationKind.CREATE, moment.parse(name)
     # `latest` moves on, so a repeated request is recognized by what was asked.
     asked = {"source": name, "moment": asdict(moment), "name": new_name}
@@ -129,6 +132,7 @@ def restore_point_keys(
 
     Without a `revision`, the keys are compared once the snapshot has been written.
     """
+    await_first_listings()
     kind, target = OperationKind.RESTORE_KEYS, moment.parse(name)
     cluster = target.require_cluster()
     require_permitted(name, kind)

@@ -9,13 +9,16 @@ from clusters.core.auth.permissions import KeyRange, Scope, format_key
 from clusters.core.auth.state import ROOT, AuthState
 from clusters.core.errors import Problem
 from clusters.core.text import say
+from clusters.core.tls.temporary_certificates import LOCAL_NAME
 from clusters.core.tls_state import TlsMode
 
 
 def access_warnings(
     change: AuthChange, clients: Clients, after: AuthState
 ) -> Iterator[Problem]:
-    """Yield the warnings about a new user or application, given the resulting state."""
+    """Yield the warnings about who has access after a change, given its result."""
+    if change.kind == ChangeKind.ENABLE:
+        yield from _etcdctl_warnings(clients, after)
     if change.kind == ChangeKind.ADD_USER:
         yield from _user_warnings(change, clients, after)
     if change.kind == ChangeKind.ADD_APPLICATION:
@@ -44,6 +47,20 @@ def certificate_warnings(
             add=_add_command(clients),
         )
         yield advisory_warning("certificate_without_access", text)
+
+
+def _etcdctl_warnings(clients: Clients, after: AuthState) -> Iterator[Problem]:
+    if clients.tls != TlsMode.ON:
+        text = say("Without TLS, `etcdpanel etcdctl` is denied unless you pass --user.")
+        yield advisory_warning("etcdctl_denied", text)
+    elif not after.has_access(LOCAL_NAME):
+        text = say(
+            "`etcdpanel etcdctl` is denied until the etcd user {name} has a role. The "
+            "panel gives it none, because a client's certificate may have that name "
+            "too. Add the user yourself, or choose another one with --as.",
+            name=LOCAL_NAME,
+        )
+        yield advisory_warning("etcdctl_denied", text)
 
 
 def _user_warnings(

@@ -72,17 +72,9 @@ def plan_calls(change: AuthChange, now: PlanningContext) -> tuple[AuthCall, ...]
 def plan_first_enabling(
     now: PlanningContext, root_password: str | None = None
 ) -> tuple[AuthCall, ...]:
-    """Return the calls that enable authentication before the cluster has any client.
-
-    With TLS, `etcdpanel etcdctl` gets a user, so that it keeps its access.
-    """
+    """Return the calls that enable authentication before the cluster has any client."""
     change = AuthChange(kind=ChangeKind.ENABLE, password=root_password)
-    if not (calls := tuple(_enable(change, now))) or now.clients.tls != TlsMode.ON:
-        return calls
-    if now.state.users.get(LOCAL_NAME):  # it keeps the roles that it was given
-        return calls
-    *before, enable = calls
-    return (*before, *_recreate_user(now.state, LOCAL_NAME, ""), enable)
+    return tuple(_enable(change, replace(now, clients=Clients(tls=now.clients.tls))))
 
 
 def _warnings(
@@ -131,7 +123,22 @@ def _enable(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
         yield from _recreate_user(state, login.user, login.password)
     if change.create_users:
         yield from _admit_certificates(now)
+    if _needs_local_user(now):
+        yield from _recreate_user(state, LOCAL_NAME, "")
     yield AuthCall(Method.ENABLE)
+
+
+def _needs_local_user(now: PlanningContext) -> bool:
+    """`etcdpanel etcdctl` keeps its access, unless a client may have its name too.
+
+    A user of that name keeps the roles that it was given.
+    """
+    clients = now.clients
+    is_shared = (
+        LOCAL_NAME in clients.names or clients.has_supplied_ca or clients.is_adopted
+    )
+    has_roles = now.state.users.get(LOCAL_NAME)
+    return clients.tls == TlsMode.ON and not (is_shared or has_roles)
 
 
 def _recreate_user(

@@ -38,6 +38,7 @@ from clusters.queries.clusters.locations import (
 from clusters.queries.external.details import ExternalView, external_view
 from clusters.queries.health.outdated import OutdatedView, outdated_view
 from clusters.queries.hosts.placement import load_placement
+from clusters.queries.members.menus import member_menu
 from clusters.queries.members.rows import MemberRow, member_rows
 from clusters.queries.operations.progress import OperationRow, operation_list
 from clusters.queries.recommendations.next_steps import (
@@ -142,6 +143,14 @@ class ClusterPage(ClusterRow):
     @property
     def discovery(self) -> DiscoveryView:
         return self.meeting
+
+    @property
+    def member_menus(self) -> list[tuple[MemberRow, list[str]]]:
+        """Return each member with the actions that can work if it is managed."""
+        return [
+            (one, member_menu(one, self.members, self.version, is_store=self.is_store))
+            for one in self.members
+        ]
 
     @property
     def client_endpoints(self) -> tuple[Endpoint, ...]:

@@ -5,12 +5,14 @@ import os
 import random
 import threading
 from dataclasses import asdict, replace
+from unittest.mock import patch
 
 import pytest
 from django.core import serializers
 from django.db import connections
 
 from clusters import actions
+from clusters.actions.backups import downloads
 from clusters.actions.backups.key_comparison import diff_snapshot_key
 from clusters.actions.backups.key_restore import preview_key_restore
 from clusters.backups import key_restore as writing
@@ -468,11 +470,16 @@ def test_encrypted_snapshot_at_a_destination_is_downloaded(keys, tmp_path_factor
     keys.delete("a")
     for failure, code in (("x", "snapshot_away"), ("", "snapshot_downloading")):
         Destination.objects.update(code=failure)
-        with pytest.raises(ConflictError) as raised:
+        with (
+            patch.object(downloads, "_ROUNDS", 0),
+            pytest.raises(ConflictError) as raised,
+        ):
             keys.compare()
         assert raised.value.code == code
-    sync_destinations()
-    assert keys.restore().explanation == "Restored 1 key."
+    with patch.object(
+        downloads, "enqueue_destination_sync", lambda _: sync_destinations()
+    ):
+        assert keys.restore().explanation == "Restored 1 key."
 
 
 def test_large_values_in_a_cluster_with_lower_limits(keys, connect, tmp_path):
