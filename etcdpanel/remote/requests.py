@@ -56,7 +56,7 @@ class RequestHandler:
         self._permissions.require_variables()
         return self._terminal.etcdctl_variables()
 
-    def _inspect(self, path: str) -> dict[str, bool]:
+    def _inspect(self, path: str) -> dict[str, object]:
         self._permissions.require_inspect(path)
         return self._terminal.inspect(path)._asdict()
 

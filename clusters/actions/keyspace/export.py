@@ -11,12 +11,13 @@ from clusters.actions.key_requests import request_once
 from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
-from clusters.core.errors import PanelError
+from clusters.core.errors import PanelError, Problem, advisory_problem, warning_problem
 from clusters.core.keyspace.encoding import NUL, key_to_text, prefix_end
 from clusters.core.keyspace.export_formats import ExportFormat
-from clusters.core.keyspace.parameters import parse_key, parse_prefix
+from clusters.core.keyspace.parameters import field_error, parse_key, parse_prefix
 from clusters.core.keyspace.results import ExportPart
 from clusters.core.keyspace.wire import KeyRequest
+from clusters.core.text import Text, quote, say
 from clusters.models.audit import AuditEntry, Outcome
 
 _ACTION = "key.export"
@@ -91,5 +92,39 @@ def export_prefix(
         save_if_possible(describe(Outcome.SUCCEEDED))
 
     first = read("")
+    _refuse_wildcard("" if first.total or is_key else prefix)
     describe(Outcome.STARTED).save()  # no key is given out without this entry
     return KeyExport(first.revision, first.total, stream(first), delivering)
+
+
+def empty_export_warning(prefix: str, replaced_file: str = "") -> Problem:
+    """Say that an export has no keys. To replace a file, that must be accepted."""
+    text = _describe_no_keys(prefix)
+    if not replaced_file:
+        return advisory_problem("prefix", "export_empty", text)
+    text = say(
+        "{why} The empty export would replace the file {path}.",
+        why=text,
+        path=replaced_file,
+    )
+    return warning_problem("prefix", "export_empty", text)
+
+
+def _describe_no_keys(prefix: str) -> Text:
+    if not prefix:
+        return say("The cluster has no keys.")
+    return say("No key has the prefix {prefix}.", prefix=quote(prefix, 200))
+
+
+def _refuse_wildcard(prefix: str) -> None:
+    """Raise SpecError if a prefix that no key has was meant as a pattern."""
+    if "*" not in prefix:
+        return
+    text = say(
+        "{none} An asterisk is no wildcard: the prefix '{meant}' covers all keys that "
+        "begin with it. If the keys contain an asterisk, write it as {escape}.",
+        none=_describe_no_keys(prefix),
+        meant=quote(prefix.partition("*")[0], 200),
+        escape=r"\x2a",
+    )
+    raise field_error("prefix", "no_such_key", text)

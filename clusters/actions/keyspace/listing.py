@@ -11,7 +11,7 @@ from clusters.actions.submission import AccessLevel, Actor
 from clusters.core.keyspace.cursor import PageCursor, invalid_cursor_error
 from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.keyspace.lease_query import ALL_LEASES, LeaseQuery
-from clusters.core.keyspace.leases import LEASE_ID
+from clusters.core.keyspace.leases import LEASE_ID, normalize_lease
 from clusters.core.keyspace.limits import MAX_PAGE_SIZE, PAGE_SIZE
 from clusters.core.keyspace.parameters import ListDetails, check_number, parse_prefix
 from clusters.core.keyspace.results import KeyPage, LeasePage, PrefixCount, SpaceUsage
@@ -76,7 +76,7 @@ def list_leases(
 ) -> LeasePage:
     """Return a page of leases. In the order of IDs, the cursor is the first one."""
     cluster = find_authorized(actor, name, AccessLevel.VIEW)
-    if cursor and not LEASE_ID.fullmatch(cursor):
+    if cursor and not LEASE_ID.fullmatch(cursor := normalize_lease(cursor)):
         raise invalid_cursor_error()
     query.validate()
     return request_once(

@@ -140,7 +140,7 @@ class KeyImportPreviewAnswer(Answer):
         help_text="The first 50 that change, and the first 50 that are skipped.",
     )
     unlisted = described("Further keys that change, or are left alone for a lease.")
-    format = described("As detected: etcdctl, json, yaml, workbench or copy.")
+    format = described("As detected: etcdctl, json, yaml, workbench, v2, dbx or copy.")
     samples = KeySampleAnswer(many=True, help_text="Up to 5 keys that are written.")
     deleted = described("Old keys that a rename deletes.")
     remaining = described("Old keys that a rename leaves.")

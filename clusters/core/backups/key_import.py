@@ -24,6 +24,8 @@ _FORMAT_NAMES = {
     FileFormat.JSON: say("a JSON map from keys to values"),
     FileFormat.YAML: say("a YAML map from keys to values"),
     FileFormat.WORKBENCH: say("etcd-workbench's hexadecimal lines, without leases"),
+    FileFormat.V2: say("an answer of etcd's v2 API, without its directories"),
+    FileFormat.DBX: say("a bundle of DBX"),
     FileFormat.COPY: say("the keys of a cluster"),
 }
 

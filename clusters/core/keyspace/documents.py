@@ -6,7 +6,7 @@ Streaming JSON libraries convert numbers, so this uses the standard decoder per 
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Any, TextIO
 
 from clusters.core.errors import SpecError
@@ -20,7 +20,9 @@ _CONSTANTS = {True: "true", False: "false", None: None}
 _LAST_COMMA = say("JSON does not allow a comma after the last entry. Remove it.")
 NOT_TEXT = say("A value must be text. Put a nested structure in quotes.")
 
-# The line, the name and the value. The list `kvs` is an iterator, valid until the next.
+_KEY_LISTS = frozenset({"kvs", "prev_kvs"})
+# The line, the name and the value. A streamed list is an iterator, valid until
+# the next member.
 Member = tuple[int, str, Any]
 
 
@@ -32,14 +34,16 @@ def file_error(line: int, why: Text) -> SpecError:
 class JsonMembers:
     """The members of the JSON objects in a file; each iteration reads one object.
 
-    A list in place of an object is its member `kvs`. `source` is the text of the latest
-    value, if that is an object or a list.
+    A list in place of an object is its member `kvs`. Lists with a name in `streamed`
+    are read entry by entry. `name` is that of the latest member, and `source` the text
+    of its value, if that is an object or a list.
     """
 
-    def __init__(self, file: TextIO) -> None:
+    def __init__(self, file: TextIO, streamed: Collection[str] = _KEY_LISTS) -> None:
         self._file, self._text, self._at = file, "", 0
         self._line, self._counted = 1, 0
-        self.source = ""
+        self._streamed = streamed
+        self.name = self.source = ""
         self._decoder = json.JSONDecoder(
             parse_int=str,
             parse_float=str,
@@ -56,7 +60,8 @@ class JsonMembers:
                 raise self._unexpected('"')
             line, name = self.line, self._decode()
             self._expect(":")
-            is_streamed = name == "kvs" and self.peek() == "["
+            self.name = name
+            is_streamed = name in self._streamed and self.peek() == "["
             yield line, name, self._iter_list() if is_streamed else self._decode()
 
     @property

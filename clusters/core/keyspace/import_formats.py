@@ -1,4 +1,4 @@
-"""Read the keys of a file in any format of an export, or that of etcd-workbench."""
+"""Read the keys of a file in any format of an export, or those of some other tools."""
 
 import base64
 import io
@@ -13,7 +13,7 @@ from typing import IO, Any, NamedTuple, Self
 
 from clusters.core.compose.decoding import UNREADABLE, detect_encoding
 from clusters.core.errors import SpecError
-from clusters.core.keyspace import other_files
+from clusters.core.keyspace import other_dumps, other_files
 from clusters.core.keyspace.documents import (
     MAX_ENTRY_CHARACTERS,
     NOT_TEXT,
@@ -25,7 +25,7 @@ from clusters.core.keyspace.doubts import BINARY_KEYS, INCOMPLETE, NO_FOLDERS, D
 from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.keyspace.formats import as_text
 from clusters.core.keyspace.parameters import field_error
-from clusters.core.text import quote, say
+from clusters.core.text import Text, quote, say
 
 _HEAD_BYTES = 65536
 _HEX_LINE = re.compile(r"(?:[0-9A-Fa-f]{2})+[ \t]*[\r\n]")
@@ -45,6 +45,11 @@ _NESTED = say(
     "A value must be text. Put a nested structure in quotes, or store it as JSON text "
     "(nested_json)."
 )
+_OTHER_DUMP = say(
+    "This seems to be another tool's list of keys. Convert it to a map from keys to "
+    "values, for example with jq's from_entries."
+)
+_UNKNOWN_FIELD = say("etcdctl's format has no such field.")
 
 
 class FileFormat(StrEnum):
@@ -54,6 +59,8 @@ class FileFormat(StrEnum):
     JSON = "json"
     YAML = "yaml"
     WORKBENCH = "workbench"
+    V2 = "v2"
+    DBX = "dbx"
     COPY = "copy"
 
 
@@ -125,7 +132,7 @@ class KeyFile:
                 yield from self._read_workbench()
             elif _JSON.match(self._start):
                 self.format = FileFormat.JSON
-                yield from self._read_json()
+                yield from self._choose_json_reader()
             else:
                 from clusters.core.keyspace.yaml_members import YamlMembers
 
@@ -169,6 +176,31 @@ class KeyFile:
             )
             self.doubts.add(0, why, BINARY_KEYS, refuses=not has_letters)
 
+    def _choose_json_reader(self) -> Iterator[FileKey]:
+        outline = other_dumps.read_outline(self._start)
+        other_dumps.check_outline(outline)
+        members = JsonMembers(self._file, {other_dumps.DBX_LIST})
+        if other_dumps.is_v2_answer(outline):
+            self.format = FileFormat.V2
+            read = partial(other_dumps.read_v2_answer, members, self.doubts)
+            return self._read_dumps(members, read)
+        if other_dumps.is_dbx_bundle(outline):
+            self.format = FileFormat.DBX
+            return self._read_dumps(
+                members, partial(other_dumps.read_dbx_bundle, members)
+            )
+        return self._read_json()
+
+    def _read_dumps(
+        self, members: JsonMembers, read: Callable[[], Iterator[other_dumps.Entry]]
+    ) -> Iterator[FileKey]:
+        with _translating_faults(lambda: members.line):
+            while members.peek():
+                for key, value, has_lease in read():
+                    if not key:
+                        raise ValueError
+                    yield FileKey(key, value, int(has_lease))
+
     def _read_json(self) -> Iterator[FileKey]:
         members = JsonMembers(self._file)
         while following := members.peek():
@@ -202,12 +234,12 @@ class KeyFile:
                     self._cluster_ids.add(_to_integer(given))
                     revision = value["revision"]
                     self.format = FileFormat.ETCDCTL
-                elif name == "kvs" and isinstance(value, Iterator):
+                elif entries := self._find_entries(name, value):
                     listed += yield from self._read_entries(
-                        members, value, is_list=is_list
+                        members, entries, is_list=is_list
                     )
                     self.format = FileFormat.ETCDCTL
-                elif name in {"count", "more"} - ambiguous.keys():
+                elif name in {"count", "deleted", "more"} - ambiguous.keys():
                     ambiguous[name] = self._from_map(members, line, name, value)
                 else:
                     map_line = line
@@ -217,13 +249,19 @@ class KeyFile:
             self._latest = _Response()
             yield from ambiguous.values()
         elif map_line:
-            raise file_error(map_line, say("etcdctl's format has no such field."))
+            raise file_error(map_line, _UNKNOWN_FIELD)
         else:
             self._names.clear()
             self._end_response(
                 _Response(line, listed, revision=revision),
                 {n: k.value for n, k in ambiguous.items()},
             )
+
+    def _find_entries(self, name: str, value: Any) -> Iterator[Any] | None:
+        """Return the keys of a get or a del, or the one that a put has replaced."""
+        if name == "prev_kv" and self.format == FileFormat.ETCDCTL:
+            return iter([value])
+        return value if isinstance(value, Iterator) else None
 
     def _read_entries(
         self, members: Any, entries: Iterator[Any], *, is_list: bool
@@ -245,7 +283,11 @@ class KeyFile:
     def _end_response(self, response: _Response, given: dict[str, bytes]) -> None:
         line, listed, _, revision = response
         with _translating_faults(partial(int, line)):
-            total = _to_integer(given.get("count", b"%d" % listed).decode())
+            count = given.get("count", given.get("deleted", b"%d" % listed))
+            total = _to_integer(count.decode())
+        if total and not listed and "deleted" in given:
+            why = say("Without --prev-kv, etcdctl del prints no keys or values.")
+            raise file_error(line, why)
         last = self._latest or _Response()
         is_next_page = (total, revision) == (last.total - last.listed, last.revision)
         if not is_next_page:
@@ -309,8 +351,7 @@ class KeyFile:
                 return FileKey(key, members.source.encode())
             if not is_export:
                 other_files.check_names(self._names, has_list=self._has_list)
-                is_json = self.format == FileFormat.JSON
-                raise file_error(line, _NESTED if is_json else NOT_TEXT)
+                raise file_error(line, self._explain_nested(name, value))
             lease = dict(value).get("lease")
             if "value_base64" in names:
                 return FileKey(key, _decode(dict(value)["value_base64"]), _flag(lease))
@@ -319,6 +360,13 @@ class KeyFile:
                 self.doubts.add(line, why)
             value = dict(value)["value"]
         return FileKey(key, self._read_value(line, value), _flag(lease))
+
+    def _explain_nested(self, name: str, value: Any) -> Text:
+        if self.format == FileFormat.ETCDCTL:
+            return _UNKNOWN_FIELD
+        if not _SEPARATOR.search(name) and other_dumps.holds_keys(value):
+            return _OTHER_DUMP
+        return _NESTED if self.format == FileFormat.JSON else NOT_TEXT
 
     def _read_key(self, line: int, name: str) -> bytes:
         if not name:

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from operator import attrgetter
 
+from clusters.core.keyspace.leases import lease_to_text, normalize_lease
 from clusters.core.keyspace.limits import MAX_TTL_SECONDS
 from clusters.core.keyspace.parameters import check_number, field_error, parse_prefix
 from clusters.core.keyspace.results import Lease
@@ -35,9 +36,22 @@ class LeaseQuery:
         """Whether the IDs alone do not tell which leases are on a page."""
         return replace(self, id="") != ALL_LEASES
 
+    @property
+    def _part_of_id(self) -> str:
+        return normalize_lease(self.id).lower()
+
+    def select_ids(self, ids: Iterable[int]) -> list[int]:
+        """Filter and sort IDs. Up to 16 digits may be hexadecimal or decimal."""
+        part = self._part_of_id
+        matches = (x for x in ids if part in lease_to_text(x) or self.id == str(x))
+        return sorted(matches, key=lease_to_text)
+
     def validate(self) -> None:
-        if not _PART_OF_ID.fullmatch(self.id):
-            text = say("A lease ID has up to 16 hexadecimal digits.")
+        if not _PART_OF_ID.fullmatch(self._part_of_id):
+            text = say(
+                "Give up to 16 hexadecimal digits of a lease ID, or the whole ID in "
+                "decimal."
+            )
             raise field_error("id", "invalid", text)
         parse_prefix(self.key_prefix, "key_prefix")
         check_number(self.max_ttl, "max_ttl", high=MAX_TTL_SECONDS)

@@ -13,6 +13,18 @@ def lease_to_text(lease_id: int) -> str:
     return f"{lease_id % 2**64:016x}" if lease_id else ""
 
 
+def normalize_lease(text: str) -> str:
+    """Rewrite a whole ID that has 0x or can only be decimal; keep any other text."""
+    if re.fullmatch(r"0[xX][0-9a-fA-F]{1,16}", text):
+        return text[2:].lower().zfill(16)
+    if (
+        re.fullmatch(r"[0-9]{17,20}|-[0-9]{1,19}", text)
+        and -(2**63) <= int(text) < 2**64
+    ):
+        return lease_to_text(int(text)) or text
+    return text
+
+
 def revoke_arguments(lease: str) -> str:
     """Return etcdctl's arguments. It reads an ID as a signed number."""
     signed = int.from_bytes(bytes.fromhex(lease), signed=True)

@@ -193,6 +193,10 @@ class _Reader:
         root.value = [
             (k, v) for k, v in root.value if not str(k.value).startswith("x-")
         ]
+        names = [str(key.value).lower() for key, _ in root.value]
+        # A misspelled `clusters` gets its own message, and a merge may have the list.
+        if not ("<<" in names or difflib.get_close_matches("clusters", names, 1, 0.8)):
+            raise _no_clusters_error()
         clusters = partial(_list, self._read_cluster, most=MAX_CLUSTERS)
         try:
             found = self._read_fields({"clusters": clusters}, root).get("clusters")

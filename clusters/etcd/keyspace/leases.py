@@ -31,10 +31,8 @@ def list_leases(
 
     The cursor is the first ID or, in another order, the first position.
     """
-    listed, part = session.lease_ids(), query.id.lower()
-    ids = sorted(
-        (one for one in listed if part in lease_to_text(one)), key=lease_to_text
-    )
+    listed = session.lease_ids()
+    ids = query.select_ids(listed)
     if query.needs_details:
         return _scan(session, ids, cursor, query, total=len(listed))
     later = ids[bisect_left(ids, cursor, key=lease_to_text) :]

@@ -9,7 +9,7 @@ from django.utils.translation import gettext_noop
 from clusters.actions.keyspace.staging import receive_keys
 from clusters.core.keyspace.import_formats import ReadOptions
 from clusters.management.base import ExitCode
-from clusters.management.files import read_chunks
+from clusters.management.files import get_size, read_chunks
 from clusters.management.key_import import KeyImportCommand
 
 
@@ -46,7 +46,7 @@ class Command(KeyImportCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        with receive_keys(self.actor, args.name) as incoming:
+        with receive_keys(self.actor, args.name, size=get_size(args.file)) as incoming:
             chunks = read_chunks(args.file, field="file")
             file_id = incoming.stage(chunks, ReadOptions.select(vars(args)))
         return self.import_file(args, args.name, file_id, args.prefix)

@@ -93,7 +93,9 @@ class RemoteTerminal:
 
     def inspect(self, path: str) -> PathStatus:
         found = self._call(dict, "inspect", path=path)
-        return PathStatus(*(bool(found.get(name)) for name in PathStatus._fields))
+        flags = {x: bool(found.get(x)) for x in PathStatus._fields if x != "size"}
+        size = found.get("size")
+        return PathStatus(**flags, size=size if isinstance(size, int) else None)
 
     def read_file(self, path: str, max_bytes: int | None = None) -> Generator[bytes]:
         self._call(object, "open_file", path=path, max_bytes=max_bytes)

@@ -19,6 +19,8 @@ class PathStatus(NamedTuple):
     is_readable: bool
     # Another process, such as etcd, holds an exclusive lock on the file.
     is_locked: bool
+    # The bytes of a regular file. An earlier remote client does not report them.
+    size: int | None = None
 
 
 class Terminal(Protocol):

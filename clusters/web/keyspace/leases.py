@@ -2,13 +2,16 @@
 
 from typing import Any
 
-from django.http import HttpRequest
+from django.http import HttpRequest, QueryDict
 from django.utils.translation import gettext_lazy as _
 
 from clusters.actions.keyspace.listing import list_leases
 from clusters.core.keyspace.lease_query import LeaseQuery
-from clusters.core.keyspace.leases import revoke_arguments
-from clusters.web.keyspace.parameters import number_param
+from clusters.core.keyspace.leases import normalize_lease, revoke_arguments
+from clusters.core.keyspace.limits import MAX_TTL_SECONDS
+from clusters.core.keyspace.parameters import field_error
+from clusters.core.quantities import parse_integer
+from clusters.core.text import say
 from clusters.web.responses import get_actor
 from clusters.web.tags import format_duration
 
@@ -32,11 +35,11 @@ def content(request: HttpRequest, name: str) -> dict[str, Any]:
     """List a page of leases, or only the one in `lease`."""
     given, wanted = request.GET, request.GET.get("lease", "")
     query = LeaseQuery(
-        id=wanted.zfill(16) if wanted else given.get("id", "").strip(),
+        id=normalize_lease(wanted).zfill(16) if wanted else given.get("id", "").strip(),
         key_prefix=given.get("key_prefix", ""),
         keys=given.get("keys") or "any",
-        min_ttl=number_param(given, "min_ttl"),
-        max_ttl=number_param(given, "max_ttl"),
+        min_ttl=_read_ttl(given, "min_ttl"),
+        max_ttl=_read_ttl(given, "max_ttl"),
         sort=given.get("sort") or "id",
     )
     cursor = given.get("cursor", "")
@@ -52,3 +55,14 @@ def content(request: HttpRequest, name: str) -> dict[str, Any]:
     ]
     revoke = revoke_arguments(page.leases[0].id) if wanted and rows else ""
     return {"rows": rows, "page": page, "next": page.cursor, "revoke": revoke}
+
+
+def _read_ttl(given: QueryDict, name: str) -> int:
+    seconds = parse_integer(given.get(name) or "0")
+    if seconds is None or not 0 <= seconds <= MAX_TTL_SECONDS:
+        text = say(
+            "The minimum and the maximum TTL are whole seconds, from 0 to {high}.",
+            high=MAX_TTL_SECONDS,
+        )
+        raise field_error(name, "invalid", text)
+    return seconds

@@ -292,6 +292,12 @@ def test_a_lease_is_found_and_has_its_revoke_command(visitor, etcd):
     assert re.fullmatch(
         rf"etcdctl --endpoints=\S+ lease revoke {leaked.id:016x}", command
     )
+    for typed in (str(leaked.id), hex(leaked.id), hex(leaked.id).upper()):
+        for field in ("id", "lease"):
+            found = visitor.get(f"{BASE}leases/?{field}={typed}")
+            assert names(found) == [f"{leaked.id:016x}"]
+    failure = visitor.get(f"{BASE}leases/?min_ttl=1.5").root.id("keys-failure").text
+    assert failure.startswith("The minimum and the maximum TTL are whole seconds")
     refused = visitor.get(f"{BASE}leases/?sort=age&key_prefix=lock").root
     assert "must be one of" in refused.id("keys-failure").text
     assert refused.one("input", name="key_prefix")["value"] == "lock"

@@ -11,7 +11,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters.actions.keyspace import staging
-from clusters.actions.keyspace.export import export_prefix
+from clusters.actions.keyspace.export import empty_export_warning, export_prefix
 from clusters.actions.keyspace.imports import (
     find_repeated_copy,
     import_keys,
@@ -65,7 +65,8 @@ class Export(KeysApiView):
     @extend_schema(
         operation_id="export_keys",
         summary="Download the keys with a prefix, at one revision",
-        description=f"{NEEDS_OPERATOR} A later error aborts the connection.",
+        description=f"{NEEDS_OPERATOR} Without keys, the header `X-Warning-Codes` has "
+        "`export_empty`. A later error aborts the connection.",
         parameters=[queries.KeyExportQuery],
         responses={
             (200, "application/json"): OpenApiTypes.OBJECT,
@@ -77,6 +78,8 @@ class Export(KeysApiView):
         query = parse_query(request, queries.KeyExportQuery)
         chosen = ExportFormat(query["format"])
         export = export_prefix(self.get_actor(), name, query["prefix"], chosen)
+        if not export.total:
+            report_advisory([empty_export_warning(query["prefix"])])
         file_name = f"{name}-keys-r{export.revision}.{chosen.suffix}"
         return stream_response(
             DOWNLOADS.acquire(request.user.pk),
