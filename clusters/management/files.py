@@ -17,6 +17,7 @@ __all__ = [
     "STANDARD_INPUT",
     "copy_file",
     "find_sibling",
+    "get_size",
     "is_typed",
     "read_chunks",
     "read_file_head",
@@ -69,6 +70,11 @@ def read_chunks(path: str, *, field: str) -> Iterator[bytes]:
         yield from current_terminal().read_file(path)
     except (OSError, UnicodeDecodeError) as error:
         raise _unreadable(path, field, error) from error
+
+
+def get_size(path: str) -> int:
+    """Return a file's size before it is read, or 0 if that is unknown."""
+    return 0 if path == STANDARD_INPUT else current_terminal().inspect(path).size or 0
 
 
 def find_sibling(path: str, name: str) -> str:

@@ -99,6 +99,7 @@ class LocalTerminal:
             is_readable=os.access(found, os.R_OK),
             # Opening and closing a pipe would end its writer.
             is_locked=is_file and is_locked(found),
+            size=found.stat().st_size if is_file else None,
         )
 
     def read_file(self, path: str, max_bytes: int | None = None) -> Generator[bytes]:
