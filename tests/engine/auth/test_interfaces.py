@@ -139,6 +139,6 @@ def test_commands_manage_users_and_roles(cluster, manage, monkeypatch, tmp_path)
     )
     assert manage("remove_etcd_user", "a", "b").code == 3
     run("remove_etcd_user", "etcdpanel")
-    run("remove_etcd_role", "app")
+    run("remove_etcd_role", "app", "--accept=access_remains")
     assert "not enabled" in run("disable_auth", "--accept=disables_authentication").out
     assert list(read_auth(ACTOR, "a").users) == ["b", "root"]
