@@ -57,6 +57,7 @@ def first_example(operator):
 def test_connect_first_adds_a_user_if_none_may_write(create, finish, operator, manage):  # noqa: F811
     finish(create(tls=True))
     manage("enable_auth", "a", *ACCEPT)
+    assert manage("remove_etcd_user", "a", "panel").code == 0
     manage("add_etcd_role", "a", "app")
     manage("grant_permission", "a", "app", "readwrite", "/app/", "--prefix")
     manage("add_etcd_user", "a", "app", "--no-password", "--role=app")

@@ -77,8 +77,9 @@ def test_each_member_hands_over_before_it_stops(spanning, wanted):
         assert first == StepKind.HAND_OVER, name
 
 
-def test_the_only_member_has_nobody_to_hand_over_to(form, ann):
+def test_the_only_member_has_nobody_to_hand_over_to(form, request):
     form(size=1, version="3.5.36")
+    ann = request.getfixturevalue("ann")  # `form` replaces all rows
     for wanted in (
         {"kind": "upgrade"},
         {"kind": "downgrade", "version": "3.5.30"},

@@ -48,11 +48,11 @@ def test_a_hung_member_is_restarted(cluster, world, ann):
 
 @pytest.mark.parametrize(("size", "lost"), [(1, "1"), (3, "12")])
 def test_without_enough_data_for_a_quorum_the_menu_leads_to_a_recovery(
-    form, world, ann, size, lost
+    form, world, request, size, lost
 ):
     form(size=size)
     lose_members(world, *(f"etcd{number}" for number in lost))
-    assert read_menu(ann, "etcd1") == ["recover"]
+    assert read_menu(request.getfixturevalue("ann"), "etcd1") == ["recover"]
 
 
 @pytest.mark.parametrize(

@@ -354,8 +354,9 @@ def test_the_default_is_a_release_that_the_hosts_have(current, kind, versions, g
     assert "ETCDPANEL_ETCD_DIRS" in str(problem.text)
 
 
-def test_an_upgrade_to_an_older_patch_is_called_a_downgrade(begin, change, ann):
+def test_an_upgrade_to_an_older_patch_is_called_a_downgrade(begin, change, request):
     begin()
+    ann = request.getfixturevalue("ann")  # `begin` replaces all rows
     assert get_rejection_codes("upgrade", version="3.5.30") == ["older_patch"]
     for query in ({}, {"part": "live"}):
         page = Visitor(ann).get("/clusters/a/upgrade/", version="3.5.30", **query)

@@ -107,6 +107,36 @@ def test_a_time_is_restored_in_place_and_a_deleted_cluster_under_its_name(
 
 
 @pytest.fixture
+def second(tmp_path):
+    yield from driven_panel(tmp_path, {})
+
+
+def test_the_first_request_to_a_second_panel_restores_a_revision_and_the_settings(
+    discovery_panel, second, name, tmp_path
+):
+    driven, path, nas = discovery_panel.driven, f"/clusters/{name}", tmp_path / "nas"
+    nas.mkdir()
+    destination = {"name": name, "address": str(nas), "encryption": False}
+    assert driven.ask("POST", "/places/", destination)[0] == 201
+    create_alone(driven, name)
+    driven.ask("PATCH", f"{path}/snapshots/schedule/", {"hours": 6})
+    submit_and_wait(driven, "POST", f"{path}/snapshots/")
+    last = write(driven, name, 4)
+    until(lambda: any(nas.glob(f"*/changes/*_{last}_*")))
+    until(lambda: not driven.get(f"/places/{name}/")["waiting"])
+    shutil.copytree(nas, copy := tmp_path / "copy")
+    assert driven.ask("DELETE", f"/places/{name}/")[0] == 204
+
+    assert (
+        second.ask("POST", "/places/", destination | {"address": str(copy)})[0] == 201
+    )
+    body = {"revision": last - 1, "name": name, "accept": ["size_one"], **ports(1)}
+    submit_and_wait(second, "POST", f"{path}/restore/", body)
+    assert len(keys(second, name)) == 3
+    assert second.get(f"{path}/snapshots/schedule/")["hours"] == 6
+
+
+@pytest.fixture
 def skewed(tmp_path):
     """Yield a panel whose clock is ahead by the seconds in the file `offset`."""
     (offset := tmp_path / "offset").write_bytes(bytes(8))
