@@ -107,14 +107,20 @@ def test_a_time_is_restored_in_place_and_a_deleted_cluster_under_its_name(
 
 
 @pytest.fixture
-def second(tmp_path):
-    yield from driven_panel(tmp_path, {})
+def first(tmp_path_factory):
+    yield from driven_panel(tmp_path_factory.mktemp("first"), {})
+
+
+@pytest.fixture
+def second(tmp_path_factory):
+    yield from driven_panel(tmp_path_factory.mktemp("second"), {})
 
 
 def test_the_first_request_to_a_second_panel_restores_a_revision_and_the_settings(
-    discovery_panel, second, name, tmp_path
+    first, second, tmp_path
 ):
-    driven, path, nas = discovery_panel.driven, f"/clusters/{name}", tmp_path / "nas"
+    driven, name, nas = first, unique("lost"), tmp_path / "nas"
+    path = f"/clusters/{name}"
     nas.mkdir()
     destination = {"name": name, "address": str(nas), "encryption": False}
     assert driven.ask("POST", "/places/", destination)[0] == 201
@@ -125,7 +131,6 @@ def test_the_first_request_to_a_second_panel_restores_a_revision_and_the_setting
     until(lambda: any(nas.glob(f"*/changes/*_{last}_*")))
     until(lambda: not driven.get(f"/places/{name}/")["waiting"])
     shutil.copytree(nas, copy := tmp_path / "copy")
-    assert driven.ask("DELETE", f"/places/{name}/")[0] == 204
 
     assert (
         second.ask("POST", "/places/", destination | {"address": str(copy)})[0] == 201
