@@ -128,6 +128,7 @@ HELPERS = {
     *("count_keys_now", "count_selected_keys", "find_last_delete", "list_past_deletes"),
     *("preview_point_in_place", "preview_undo", "read_undo", "read_unknown_auth"),
     "read_client_example",
+    *("after_downloads", "await_first_listings"),  # these only wait
     *("preview_delete_problems", "preview_delete_problems_of", "export_for_clients"),
     "LogReader",  # checks the role; see tests/api/test_logs.py
     "MAX_CURSOR_LENGTH",
