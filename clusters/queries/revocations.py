@@ -42,9 +42,11 @@ def find_revocation(key: str, keep: Collection[str] = ()) -> Revocation | None:
     else:
         return None
     spared = set(keep) - {key}
+    # Before the family, or a rotation in between would hide it.
+    existing = set(ApiToken.objects.values_list("token_key", flat=True))
     family = find_family([key], spared)
     tokens, links = _describe_tokens(family), _find_links(family)
-    if not (tokens or links):
+    if existing.isdisjoint(family) and not links:
         return None
     return Revocation(
         key=key,

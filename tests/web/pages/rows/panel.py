@@ -1,5 +1,7 @@
 """Everything that a busy panel has stored, and the URL parameters that name it."""
 
+from dataclasses import replace
+
 from allauth.mfa.totp.internal.auth import TOTP, generate_totp_secret
 from allauth.socialaccount.models import SocialAccount
 from django.contrib.auth.models import Group, User
@@ -85,6 +87,7 @@ def _store_accounts(actor):
     TOTP.activate(user, secret)
     actions.create_token("root", "deploy-1")
     actions.create_token("operator-1", "ci-1", clusters=["shop-eu"])
+    _store_descendants(actor)
     SocialAccount.objects.create(
         user=User.objects.create_user("sso-1"),
         provider="https://id.example.com",
@@ -101,6 +104,17 @@ def _store_accounts(actor):
         "uidb64": uidb64,
         "token": token,
     }
+
+
+def _store_descendants(actor):
+    """Let the admin's token make a link and a token, which a successor replaces."""
+    script = replace(actor, token=ApiToken.objects.get(name="deploy-1"))
+    password_link(script, User.objects.get(username="viewer-1").pk)
+    actions.new_api_token(script, "old-1", username="operator-1")
+    old = ApiToken.objects.get(name="old-1")
+    script = replace(actor, user=old.user, token=old)
+    successor = actions.new_api_token(script, "new-1")
+    actions.revoke_api_token(script, old.token_key, keep=[successor])
 
 
 def _store_alerts(actor, shop):
