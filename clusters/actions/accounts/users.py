@@ -93,7 +93,7 @@ def require_other_superuser(user: User) -> None:
     if not user.is_superuser or not user.is_active:
         return
     # Lock, so that two superusers cannot remove each other concurrently.
-    list(User.objects.select_for_update().filter(is_superuser=True).order_by("pk"))
+    lock_user(user.pk)
     if not get_active_superuser_ids() - {user.pk}:
         raise ConflictError(
             say("{name} is the last admin who can log in.", name=user.username),
