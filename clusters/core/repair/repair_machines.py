@@ -233,7 +233,8 @@ class Machines:
         lacks_endpoint = any(not one.endpoint for one in self.members.values())
         words = shlex.join([*["--cluster"] * lacks_endpoint, *flags])
         connection = self.source.connection
-        urls = self._flags.get("--endpoints", "").split(",")
+        given = self._flags.get("--endpoints", "").split(",")
+        urls = [url if "://" in url else f"http://{url}" for url in given]
         if not moves.keys().isdisjoint(urls):
             connection = self._format_connection(urls, moves)
         return f"etcdpanel {command} {connection} {words}".rstrip()

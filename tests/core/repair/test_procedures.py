@@ -146,6 +146,21 @@ def test_a_member_is_promoted_by_its_name_and_not_by_its_old_address():
     assert ":2380" not in text
 
 
+def test_the_last_check_follows_a_new_address_also_of_an_endpoint_without_a_scheme():
+    urls = [f"http://127.0.0.{n}:2379" for n in (1, 2, 3)]
+    members = [
+        replace(one, endpoint=url, client_urls=(url,))
+        for one, url in zip(SEEN.members, urls, strict=True)
+    ]
+    connection = f"--endpoints={','.join(urls).replace('http://', '')} --user=root"
+    seen = replace(SEEN, members=members, endpoints=urls, connection=connection)
+    check = scripts(replace_member(seen, DEBIAN, "c"))["check"][""]
+    script = f"CLIENT_URL_1=http://127.0.0.9:2379; echo {check}"
+    shown = subprocess.check_output(["sh"], input=script, text=True)
+    endpoints = f"{urls[0]},{urls[1]},http://127.0.0.9:2379"
+    assert shown == f"etcdpanel diagnose --endpoints={endpoints} --user=root\n"
+
+
 def test_no_two_copies_share_a_file():
     names = ("a b", "a_b", "cluster", "一", "二")
     seen = replace(SEEN, members=[member(*pair) for pair in enumerate(names, 1)])

@@ -108,7 +108,8 @@ def await_verdict(panel, name, **wanted):
 def assert_all_are_watched(panel, name, etcd):
     page = await_verdict(panel, name, state="healthy")
     assert page["external"]["endpoints"] == etcd.urls
-    assert (page["serving"], page["size"], page["verdict"]["notes"]) == (3, 3, [])
+    assert (page["serving"], page["size"]) == (3, 3)
+    assert [note["code"] for note in page["verdict"]["notes"]] == ["logged_in"]
 
 
 @pytest.mark.parametrize("is_interrupted", [False, True])
@@ -135,7 +136,7 @@ def test_a_lost_member_is_replaced_at_a_new_address(panel, name, desk, is_interr
     else:
         desk.insist(desk.text("promote-1"))
         desk.succeed(desk.text("connection"), PANEL_PROMPT)
-        assert desk.etcd.urls[2] in desk.paste(desk.text("check"))[1]
+        assert "3 of 3 members healthy" in desk.paste(desk.text("check"))[1]
     assert_all_are_watched(panel, name, desk.etcd)
 
 

@@ -51,5 +51,6 @@ def check_members(listed, *, down="", endpoints="", has_quorum=True, cluster_id=
         return EndpointAnswer(url=url_of(name), report=report)
 
     answers = [answer(name) for name in endpoints or started]
-    ExternalCluster.objects.update(endpoints=[one.url for one in answers])
+    rows = ExternalCluster.objects.filter(cluster__name="pg")
+    rows.update(endpoints=[one.url for one in answers])
     return check_with("pg", answers)
