@@ -37,6 +37,7 @@ from clusters.queries.exports import FORMATS
 from clusters.web.clusters.tabs import TABS
 from tests.core.analysis.builders import space_facts
 from tests.support.accounts.second_factors import totp_code
+from tests.support.external.memberships import check_members
 from tests.web.compose.test_import import compose
 from tests.web.conftest import Page
 from tests.web.migration.rows import (
@@ -78,6 +79,12 @@ def empty_lists(browser, _values):
         *("destinations/", "operations/", "rollouts/", "channels/"),
         *("alerts/", "alerts/history/", "alerts/silences/"),
     )
+
+
+@visit
+def external_cluster_with_too_few_voters(browser, _values):
+    check_members("aB", endpoints="abc")
+    browser.get("/clusters/pg/")
 
 
 @visit
