@@ -220,6 +220,15 @@ def find_key(
     return to_value(kv, revision, kv.value) if found else None
 
 
+def iter_history(
+    source: mmap.mmap, since: int, until: int, changes: Changes
+) -> Iterator[_Change]:
+    """Return the entries up to `until`. Raise CompactedError if they lack `since`."""
+    history = _History(source, until, lambda: None, changes)
+    history.compact(since)
+    return history.read()
+
+
 class _History:
     """The `key` bucket and later changes up to a revision.
 

@@ -52,5 +52,8 @@ class Replay:
             raise BackendError(
                 describe_compacted(self.revision, error.revision),
                 code=REVISION_COMPACTED,
-                advice=say("Request that revision, or restore an earlier snapshot."),
+                advice=say(
+                    "That one lacks the keys that were deleted before it. Only an "
+                    "earlier snapshot can have them."
+                ),
             ) from error

@@ -69,6 +69,7 @@ class RevisionKeys:
         self._session = session
         self.allows_leases = True
         self.written_revision = 0
+        self.deleted_at: list[int] = []  # the revisions of `delete_all`
         self.has_lease = lru_cache(_MAX_KNOWN_LEASES)(self._has_lease)
         self.revision = revision or session.revision
         self._pager = Pager(session, revision=self.revision)
@@ -129,7 +130,10 @@ class RevisionKeys:
 
     def delete_all(self, deletes: Sequence[ConditionalDelete]) -> PutResult:
         """Delete all keys or none."""
-        return self._commit(_build_deletion(deletes))
+        result = self._commit(_build_deletion(deletes))
+        if result == PutResult.WRITTEN:
+            self.deleted_at.append(self.written_revision)
+        return result
 
     def change_all(
         self, puts: Sequence[ConditionalPut], deletes: Mapping[bytes, int]

@@ -1,11 +1,10 @@
 """When the versions of a key were written, and when it was deleted."""
 
 import math
-from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
-from clusters.core.keyspace.results import KeyHistory, KeyValue, PastDelete
+from clusters.core.keyspace.results import KeyHistory, KeyValue
 from clusters.models import Cluster, RevisionTime
 from clusters.queries.backups.recorded_changes import ChangeFilter, list_changes
 from clusters.queries.backups.restore_window import to_datetime
@@ -20,28 +19,6 @@ class Deletion:
     before: datetime | None
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class DeleteView:
-    """Some `keys` were deleted after the revision `before`, up to `last`, by `at`."""
-
-    before: int
-    last: int
-    keys: int
-    at: datetime | None
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class FoundDeletes:
-    """The deletes, newest first. Unless `is_complete`, some may be missing."""
-
-    deletes: Sequence[DeleteView] = ()
-    is_complete: bool = False
-
-    @property
-    def last(self) -> DeleteView | None:
-        return self.deletes[0] if self.deletes else None
-
-
 def find_revisions(cluster: Cluster, since: float, until: float) -> tuple[int, int]:
     """Return revisions between which all writes of that time are; 0 is no bound."""
     times = RevisionTime.read(cluster)
@@ -51,20 +28,6 @@ def find_revisions(cluster: Cluster, since: float, until: float) -> tuple[int, i
         max((one.revision for one in own if one.since <= since), default=0),
         min((one.revision for one in own if one.until >= until), default=0),
     )
-
-
-def describe_deletes(cluster: Cluster, found: Iterable[PastDelete]) -> list[DeleteView]:
-    times = RevisionTime.read(cluster)
-    current = times.find_lineage(cluster.etcd_id, math.inf)
-
-    def describe(delete: PastDelete) -> DeleteView:
-        seen = times.written_between(current, delete.before + 1)[1]
-        at = to_datetime(math.ceil(seen)) if seen else None
-        return DeleteView(
-            before=delete.before, last=delete.last, keys=delete.keys, at=at
-        )
-
-    return list(map(describe, found))
 
 
 def describe_deletion(cluster: Cluster, key: bytes, revision: int) -> Deletion | None:

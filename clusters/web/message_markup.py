@@ -27,7 +27,7 @@ _FOR_PROGRAMS = frozenset({"api", "healthz", "metrics", "new"})
 _TAG = re.compile(r"(<(/?)([a-z][a-z0-9]*)[^>]*>)")
 _TEXT_ONLY = ("code", "pre", "title", "option", "textarea", "script")
 _WITHOUT_LINKS = ("a", "button", "summary")
-_MOMENTS = {"--at": "at", "--at-revision": "revision"}
+_MOMENTS = {"--at": "at", "--at-revision": "revision", "--undo-delete": "delete"}
 _PARENTHESES = re.compile(r"( ?[(\uff08])(.*)([)\uff09])", re.DOTALL)
 
 

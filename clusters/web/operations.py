@@ -17,6 +17,7 @@ from clusters.queries.backups.restore_result import find_restore_result
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.operations.progress import EventLine
+from clusters.web.backups.restore_links import find_undo_url
 from clusters.web.membership import membership_table
 from clusters.web.migration_links import migration_url
 from clusters.web.parameters import (
@@ -71,6 +72,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
         "needs_new_token": needs_new_token(progress),
         "drill": operation_drill(progress),
         "restored": find_restore_result(progress),
+        "undo_url": find_undo_url(progress),
         "timeline": build_timeline(progress),
         "ways_out": [*remedy_links(progress), *new_store_links(request, progress)],
         "membership": membership_table(progress.membership),

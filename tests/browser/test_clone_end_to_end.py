@@ -58,7 +58,7 @@ def test_a_restore_shows_the_missing_keys_and_then_its_undo(chromium, panel):
     run(driven, name, "del", "/", "--prefix")
     run(driven, name, "put", "/b/0", "again")
     page = tab.open(f"/clusters/{name}/restore/?goal=keys&when=revision&revision=8")
-    shown = ["/a/<b>", "/b/1", "/b/2", "/b/3", "/b/4", "and more"]
+    shown = ["/a/<b>", "/b/1", "/b/2", "/b/3", "/b/4", "/b/5"]
     expect(page.locator("#returning-keys li")).to_have_text(shown)
     assert page.locator("#preview").inner_text().lower().count("revision 8") == 1
 

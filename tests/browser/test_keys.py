@@ -115,7 +115,7 @@ def test_the_restore_page_previews_each_choice_by_itself(shop):
     page.get_by_label("Get deleted keys back").check()
     for prefix, keys in (("/first/", "1 key"), ("/second/", "2 keys")):
         page.get_by_label("Prefix").fill(prefix)
-        expect(page.get_by_text(f"The last delete removed {keys}.")).to_be_visible()
+        expect(page.locator("#deletes strong")).to_have_text(keys)
     expect(page.get_by_label("Prefix")).to_be_focused()
     click(page, "Restore the keys", "button")
 
@@ -134,7 +134,7 @@ def test_the_restore_page_keeps_a_choice_that_is_made_while_it_loads(shop):
     page.get_by_label("Prefix").fill("/early/")
     held.pop().continue_()
 
-    expect(page.get_by_text("The last delete removed 1 key.")).to_be_visible()
+    expect(page.locator("#deletes strong")).to_have_text("1 key")
     expect(page.get_by_role("radio", name="Get deleted keys back")).to_be_checked()
 
 

@@ -49,6 +49,8 @@ row = section(f"{CLUSTER_API}keys/", token=Token.TARGET, external=External.KEYS)
 row("", get(VIEWER),
     delete(OPERATOR, "key.delete_prefix", query="?prefix=a&count=1&revision=1"))
 row("count/", get(VIEWER))
+row("deletes/", get(VIEWER))
+row("undo-delete/", post(OPERATOR, "cluster.restore_keys", {"deletes": "35"}))
 row("search/", *_SEARCHES)
 row("export/", get(OPERATOR))
 row("import/", post(OPERATOR, "cluster.import_keys", {"a": CANARY}))

@@ -1,27 +1,38 @@
-"""Find the moment just before a prefix's keys were deleted."""
+"""Find the deletes under a prefix, in etcd's history and the change log."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from itertools import pairwise
+from itertools import islice
 
 from clusters.actions.key_requests import find_authorized, request_briefly
 from clusters.actions.submission import AccessLevel, Actor
 from clusters.core.errors import ConflictError
-from clusters.core.keyspace.delete_loops import MAX_GAP, is_loop
+from clusters.core.keyspace.delete_loops import (
+    MAX_GAP,
+    MAX_PAUSE_SECONDS,
+    MIN_LOOP_KEYS,
+)
 from clusters.core.keyspace.parameters import parse_prefix
 from clusters.core.keyspace.results import PastDeletes
+from clusters.core.keyspace.revisions import Revisions
+from clusters.core.keyspace.undo import (
+    MAX_LISTED_DELETES,
+    DeleteView,
+    FoundDeletes,
+    take_sample,
+)
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.models import Cluster, Snapshot
 from clusters.models.backups.history import load_history
-from clusters.queries.backups.recorded_changes import Change, ChangeFilter, list_changes
-from clusters.queries.key_times import (
-    DeleteView,
-    FoundDeletes,
-    describe_deletes,
-    find_revisions,
+from clusters.queries.backups.past_deletes import (
+    DeleteRecords,
+    join_renames,
+    mark_undone,
 )
+from clusters.queries.backups.recorded_changes import Change, ChangeFilter, list_changes
+from clusters.queries.key_times import find_revisions
 
 # The search for the start of a recorded loop
 _LOOP_DELETES, _LOOP_SECONDS = 50_000, 1.0
@@ -30,70 +41,107 @@ _CHECKED_DELETES = 500
 
 
 def list_past_deletes(
-    actor: Actor,
-    name: str,
-    prefix: str,
-    limit: int,
-    period: tuple[float, float] = (0, math.inf),
+    actor: Actor, name: str, prefix: str, period: tuple[float, float] = (0, math.inf)
 ) -> FoundDeletes:
     """Return the last deletes in etcd's own history, with the ends of leases."""
     cluster = find_authorized(actor, name, AccessLevel.VIEW)
-    after, until = find_revisions(cluster, *period)
+    records, (after, until) = DeleteRecords(cluster), find_revisions(cluster, *period)
     found = _search(
-        cluster, parse_prefix(prefix), limit=limit, after=after, until=until
+        cluster,
+        parse_prefix(prefix),
+        after=after,
+        until=until,
+        known=records.revisions,
+        pauses=records.pauses,
     )
     both = sorted((*found.deletes, *found.lease_ends), key=lambda one: -one.last)
-    deletes = describe_deletes(cluster, both[:limit])
-    return FoundDeletes(deletes=deletes, is_complete=found.is_complete)
-
-
-def find_last_delete(actor: Actor, name: str, prefix: str) -> FoundDeletes:
-    """Return the later of the last deletes in etcd's history and the change log.
-
-    The end of a lease counts only if there is no other delete.
-    """
-    cluster, start = (
-        find_authorized(actor, name, AccessLevel.VIEW),
-        parse_prefix(prefix),
+    deletes = list(records.describe(both[:MAX_LISTED_DELETES]))
+    is_full = len(deletes) == MAX_LISTED_DELETES
+    return FoundDeletes(
+        deletes=join_renames(cluster, parse_prefix(prefix), deletes),
+        is_complete=found.is_complete and (is_full or not found.has_more),
     )
-    recorded, is_log_read = _list_recorded(cluster, start)
+
+
+def find_deletes(
+    actor: Actor, name: str, prefix: str, *, joins_loops: bool = True
+) -> FoundDeletes:
+    """Return the last deletes, each with the number of its keys that are missing.
+
+    The ends of leases count only if there is no other delete.
+    """
+    cluster = find_authorized(actor, name, AccessLevel.VIEW)
+    start, records = parse_prefix(prefix), DeleteRecords(cluster)
+    recorded, has_more = _list_recorded(cluster, start)
     known = [change.revision for change in recorded[:_CHECKED_DELETES]]
-    found = _search(cluster, start, limit=1, known=known)
+    pauses = records.pauses if joins_loops else None
+    found = _search(cluster, start, known=[*known, *records.revisions], pauses=pauses)
     lease_ends = {one.last for one in found.lease_ends}
-    logged = _join_loop([one for one in recorded if one.revision not in lease_ends])
-    deletes = [*describe_deletes(cluster, found.deletes), *filter(None, [logged])]
-    # If both have it, prefer etcd's account, unless that was cut short.
-    deletes = deletes if found.is_complete else deletes[::-1]
-    deletes.sort(key=lambda one: -one.last)
-    is_complete = found.is_complete and (is_log_read or bool(deletes))
+    recorded = [one for one in recorded if one.revision not in lease_ends]
+    deletes = _merge(_join_loops(recorded, pauses), [*records.describe(found.deletes)])
+    is_complete = found.is_complete and (bool(deletes) or not has_more)
     if is_complete and not deletes:
-        deletes = describe_deletes(cluster, found.lease_ends)
-    return FoundDeletes(deletes=deletes[:1], is_complete=is_complete)
+        deletes = list(records.describe(found.lease_ends))
+    listed = join_renames(cluster, start, deletes[:MAX_LISTED_DELETES])
+    return FoundDeletes(
+        deletes=mark_undone(cluster, start, _count_missing(cluster, start, listed)),
+        is_complete=is_complete,
+        has_more=has_more or found.has_more or len(deletes) > MAX_LISTED_DELETES,
+    )
+
+
+def _merge(logged: Iterator[DeleteView], live: list[DeleteView]) -> list[DeleteView]:
+    """Prefer the change log, which is exact, except for what it has yet to record."""
+    recorded = list(islice(logged, MAX_LISTED_DELETES + 1))
+    end = recorded[0].last if recorded else 0
+    later = [one for one in live if one.last > end]
+    first = [*later, *(r for r in recorded if not later or r.last <= later[-1].before)]
+    rest = [
+        one
+        for one in live
+        if not any(one.before < x.last and x.before < one.last for x in first)
+    ]
+    return sorted((*first, *rest), key=lambda one: -one.last)
+
+
+def _count_missing(
+    cluster: Cluster, prefix: bytes, deletes: Sequence[DeleteView]
+) -> list[DeleteView]:
+    """A key that was deleted several times counts for its last delete."""
+    names = tuple({key for one in deletes for key in one.sample})
+    found = names and request_briefly(
+        cluster, KeyRequest.ABSENT, tuple[str, ...], prefix=prefix, names=names
+    )
+    absent, counted = set(names if found is None else found), []
+    for delete in deletes:
+        counted.append(delete.with_absent(absent))
+        absent -= set(delete.sample)
+    return counted
 
 
 def _search(cluster: Cluster, prefix: bytes, **wanted: object) -> PastDeletes:
     kind = KeyRequest.DELETES
-    found = request_briefly(cluster, kind, PastDeletes, prefix=prefix, **wanted)
-    return found or PastDeletes(deletes=(), is_complete=False)
+    wanted |= {"prefix": prefix, "limit": MAX_LISTED_DELETES}
+    found = request_briefly(cluster, kind, PastDeletes, **wanted)
+    return found or PastDeletes(deletes=(), is_complete=False, has_more=True)
 
 
 def _list_recorded(cluster: Cluster, prefix: bytes) -> tuple[list[Change], bool]:
-    """Return the log's last deletes, newest first, and whether it could be searched."""
+    """Return the log's last deletes, newest first, and whether it may have more."""
     wanted = ChangeFilter(prefix=prefix, only_deletes=True, limit=1)
     try:
         changes, cursor = list_changes(str(cluster.pk), wanted)
     except ConflictError:  # files that are elsewhere or damaged
-        return [], False
+        return [], True
     if not changes:
-        return [], not cursor
+        return [], bool(cursor)
     with suppress(ConflictError):
         more = replace(
             wanted, cursor=cursor, limit=_LOOP_DELETES, seconds=_LOOP_SECONDS
         )
         earlier, cursor = list_changes(str(cluster.pk), more)
         changes += earlier
-    own = _select_own(cluster, changes)
-    return own, bool(own) or not cursor
+    return _select_own(cluster, changes), bool(cursor)
 
 
 def _select_own(cluster: Cluster, changes: Sequence[Change]) -> list[Change]:
@@ -120,16 +168,36 @@ def _select_own(cluster: Cluster, changes: Sequence[Change]) -> list[Change]:
     ]
 
 
-def _join_loop(changes: Sequence[Change]) -> DeleteView | None:
-    """Return the newest delete, joined with earlier ones if a loop made them all."""
-    if not changes:
-        return None
-    last = changes[0]
-    start, keys = last.revision, last.deletes
-    for count, (newer, older) in enumerate(pairwise(changes), 2):
-        is_near = 0 < newer.revision - older.revision <= MAX_GAP + 1
-        if not (is_near and newer.deletes == older.deletes == 1):
-            break
-        if is_loop(count, last.revision - older.revision + 1):
-            start, keys = older.revision, count
-    return DeleteView(before=start - 1, last=last.revision, keys=keys, at=last.at)
+def _join_loops(
+    changes: Sequence[Change], pauses: Collection[int] | None
+) -> Iterator[DeleteView]:
+    """Yield the deletes, newest first, and those that a loop made as one."""
+    stops, start = set(pauses or ()), 0
+    for end, newer in enumerate(changes, 1):
+        older = changes[end] if end < len(changes) else None
+        if older and pauses is not None and _is_loop(older, newer, stops):
+            continue
+        run, start = changes[start:end], end
+        parts = [run] if len(run) >= MIN_LOOP_KEYS else ([one] for one in run)
+        yield from map(_describe, parts)
+
+
+def _is_loop(older: Change, newer: Change, pauses: Collection[int]) -> bool:
+    return (
+        older.deletes == newer.deletes == 1
+        and 0 < newer.revision - older.revision <= MAX_GAP + 1
+        and (newer.at - older.at).total_seconds() <= MAX_PAUSE_SECONDS
+        and not any(one in pauses for one in range(older.revision, newer.revision))
+    )
+
+
+def _describe(run: Sequence[Change]) -> DeleteView:
+    first, last = run[-1], run[0]
+    return DeleteView(
+        revisions=Revisions.of([(first.revision, last.revision)]),
+        keys=sum(one.deletes for one in run),
+        at=last.at,
+        since=first.at,
+        is_timed=last.is_timed,
+        sample=take_sample([key for one in reversed(run) for key in one.deleted]),
+    )

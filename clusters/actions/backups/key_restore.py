@@ -23,6 +23,7 @@ from clusters.core.backups.key_comparison import (
     PAGE_SIZE,
     RESTORABLE,
     ComparedKey,
+    Comparison,
     ComparisonQuery,
     KeyCounts,
     KeyState,
@@ -62,6 +63,7 @@ class KeyRestorePreview:
     afterwards are those of the selection.
     """
 
+    counts: KeyCounts
     keys_now: int
     keys_afterwards: int
     revision: int
@@ -87,13 +89,26 @@ def preview_key_restore(
     cluster, row = find_subjects(actor, name, snapshot_id)
     if problems := list(selection_problems(selection)):
         raise SpecError(problems)
-    query = _build_query(selection, revision)
+    query = build_query(selection, revision)
     found = compare_snapshot(actor, name, snapshot_id, query)
-    _require_in_snapshot(selection.keys, found.keys)
-    counts, changed = found.counts or KeyCounts(), selection.includes_changed
+    require_in_snapshot(selection.keys, found.keys)
+    counts = found.counts or KeyCounts()
     if not (counts.missing or counts.changed or counts.unchanged):
         text = say("The snapshot has no key with this prefix.")
         raise SpecError([Problem(field="prefix", code="no_such_key", text=text)])
+    return summarize_comparison(
+        found, selection, accept, _source_warnings(cluster, row)
+    )
+
+
+def summarize_comparison(
+    found: Comparison,
+    selection: KeySelection,
+    accept: Sequence[str],
+    other_warnings: Sequence[Problem] = (),
+) -> KeyRestorePreview:
+    """Count what a restore would write, and report its notes about leases."""
+    counts, changed = found.counts or KeyCounts(), selection.includes_changed
     selected = counts.count_restorable(changed=changed, without_lease=True)
     restored = counts.count_restorable(
         changed=changed, without_lease=selection.without_lease
@@ -111,11 +126,9 @@ def preview_key_restore(
     overwrites = selection.accepting(accept).overwrite_leased
     report_advisory(leased_target_notes(leased, are_written=overwrites))
     left_alone = 0 if overwrites else leased
-    warnings = (
-        *kubernetes_warnings(found.kubernetes, selection),
-        *_source_warnings(cluster, row),
-    )
+    warnings = (*kubernetes_warnings(found.kubernetes, selection), *other_warnings)
     return KeyRestorePreview(
+        counts=counts,
         keys_now=counts.live,
         keys_afterwards=counts.live + returning,
         revision=found.revision,
@@ -175,13 +188,15 @@ def restore_keys(
     return run_idempotent(actor, kind, request, submit)
 
 
-def _build_query(selection: KeySelection, revision: int) -> ComparisonQuery:
+def build_query(
+    selection: KeySelection, revision: int, limit: int = PAGE_SIZE
+) -> ComparisonQuery:
     states = RESTORABLE if selection.changed else (KeyState.MISSING,)
     return ComparisonQuery(
         prefix=selection.prefix,
         keys=selection.keys,
         states=(*RESTORABLE, KeyState.UNCHANGED) if selection.keys else states,
-        limit=len(selection.keys) or PAGE_SIZE,
+        limit=len(selection.keys) or limit,
         revision=revision,
     )
 
@@ -198,7 +213,7 @@ def _find_kubernetes_warnings(
     """Compare if the keys may be those of Kubernetes. A failure stops no restore."""
     if not may_include_kubernetes_keys(selection):
         return
-    query = _build_query(selection, revision)
+    query = build_query(selection, revision)
     try:
         found = run_comparison(cluster, row, query, _WARNING_SECONDS)
     except PanelError:
@@ -208,7 +223,7 @@ def _find_kubernetes_warnings(
         yield from kubernetes_warnings(found.kubernetes, selection)
 
 
-def _require_in_snapshot(chosen: Sequence[str], found: Sequence[ComparedKey]) -> None:
+def require_in_snapshot(chosen: Sequence[str], found: Sequence[ComparedKey]) -> None:
     known = {each.key for each in found}
     for key in (key_to_text(key_from_text(text)) for text in chosen):
         if key not in known:

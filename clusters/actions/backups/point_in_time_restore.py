@@ -9,6 +9,7 @@ from django.db import transaction
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit.context import add_details
 from clusters.actions.backups.listing import await_first_listings
+from clusters.actions.backups.past_keys import advising_earlier_data, locate_revision
 from clusters.actions.backups.point_in_time import (
     choose_after_check,
     choose_test_host,
@@ -148,7 +149,10 @@ def restore_point_keys(
     add_details(selection=None, **selection.as_json())
 
     def submit() -> Operation:
-        choice, warnings = choose_after_check(actor, target)
+        with advising_earlier_data(name, selection):
+            choice, warnings = choose_after_check(actor, target)
+        if choice.source is None:  # only etcd can have it
+            locate_revision(cluster, selection, choice.revision, "", is_live=True)
         unverified = unusable_problems(row) if (row := _find_source(choice)) else ()
         require_accepted((*warnings, *unverified), accept)
         params = _build_params(choice) | {"cluster_id": cluster.etcd_id}

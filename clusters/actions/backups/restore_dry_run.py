@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from clusters.actions.authentication import refresh_users
+from clusters.actions.backups.key_restore import KeyRestorePreview
 from clusters.actions.key_counts import count_keys_now
 from clusters.actions.key_requests import find_authorized, request_briefly
 from clusters.actions.lookup import find_cluster, require_current_definition
@@ -18,7 +19,6 @@ from clusters.actions.submission import (
 )
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.errors import Problem
-from clusters.core.keyspace.encoding import key_to_text
 from clusters.core.keyspace.parameters import parse_prefix
 from clusters.core.keyspace.results import PrefixCount
 from clusters.core.keyspace.wire import KeyRequest
@@ -137,13 +137,24 @@ def preview_point_in_place(
 
 
 def count_selected_keys(
-    actor: Actor, name: str, point_in_time: PointInTimePreview, selection: KeySelection
+    actor: Actor,
+    name: str,
+    point_in_time: PointInTimePreview,
+    selection: KeySelection,
+    compared: KeyRestorePreview | None,
 ) -> PointInTimePreview:
-    """Give the preview the numbers of keys under the prefix, without reading values.
+    """Give the preview the numbers of the selected keys.
 
-    Only etcd's own history tells which of them are missing.
+    Unless they were `compared`, only etcd's own history tells which are missing.
     """
     cluster = find_authorized(actor, name, AccessLevel.VIEW)
+    if compared:
+        return replace(
+            point_in_time,
+            keys_now=compared.keys_now,
+            keys_afterwards=compared.keys_now + compared.counts.missing,
+            notes=point_in_time.key_notes,
+        )
     prefix, now, merged = parse_prefix(selection.prefix), None, None
     if not selection.keys:
         now = request_briefly(cluster, KeyRequest.COUNT, PrefixCount, prefix=prefix)
@@ -160,22 +171,6 @@ def count_selected_keys(
         keys_afterwards=merged,
         notes=point_in_time.key_notes,
     )
-
-
-def list_returning_keys(
-    actor: Actor, name: str, point_in_time: PointInTimePreview, prefix: str, limit: int
-) -> list[str]:
-    """Return the first missing keys of that moment, if etcd's history still has it."""
-    cluster = find_authorized(actor, name, AccessLevel.VIEW)
-    if not point_in_time.is_live:
-        return []
-    wanted = {
-        "prefix": parse_prefix(prefix),
-        "revision": point_in_time.revision,
-        "limit": limit,
-    }
-    found = request_briefly(cluster, KeyRequest.MISSING, tuple[bytes, ...], **wanted)
-    return list(map(key_to_text, found or ()))
 
 
 def _require_restorable(cluster: Cluster) -> None:

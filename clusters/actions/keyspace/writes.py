@@ -17,6 +17,7 @@ from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor
 from clusters.core.errors import ConflictError, NotFoundError, Problem, warning_problem
 from clusters.core.keyspace.encoding import key_to_text
+from clusters.core.keyspace.errors import PREFIX_CHANGED, too_many_keys_text
 from clusters.core.keyspace.formats import ValueFormat, detect_syntax, find_syntax_error
 from clusters.core.keyspace.limits import MAX_DELETED_KEYS, MAX_TTL_SECONDS
 from clusters.core.keyspace.parameters import (
@@ -107,10 +108,12 @@ def delete_prefix(
     count: int,
     revision: int,
     confirm: str = "",
+    accept: Sequence[str] = (),
 ) -> WriteResult:
     """Delete the keys that `count_prefix` counted, unless they have changed since.
 
-    For the empty prefix, `confirm` must be the cluster's name.
+    Accepting `prefix_changed` deletes whatever keys the prefix has. For the empty
+    prefix, `confirm` must be the cluster's name.
     """
     cluster = _find_writable(name)
     parsed = parse_prefix(prefix)
@@ -121,19 +124,18 @@ def delete_prefix(
         )
         raise field_error("confirm", "confirmation_needed", text)
     if count > MAX_DELETED_KEYS:
-        text = say(
-            "The panel deletes at most {count} keys at once, because etcd blocks other "
-            "writes meanwhile. Use a longer prefix.",
-            count=MAX_DELETED_KEYS,
-        )
-        raise field_error("count", "too_many_keys", text)
+        raise field_error("count", "too_many_keys", too_many_keys_text())
+    accepted = {"accepts_changes": True} if PREFIX_CHANGED in accept else {}
+    entry = _describe(actor, cluster, parsed)
+    entry.new = {"accept": [PREFIX_CHANGED]} if accepted else {}
     return _write(
         cluster,
         KeyRequest.DELETE_PREFIX,
-        [_describe(actor, cluster, parsed)],
+        [entry],
         prefix=parsed,
         count=check_number(count, "count", high=MAX_DELETED_KEYS),
         revision=check_number(revision, "revision", low=1),
+        **accepted,
     )
 
 

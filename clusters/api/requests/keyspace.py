@@ -174,6 +174,10 @@ class DeletePrefixQuery(StrictSerializer):
     count = serializers.IntegerField(min_value=0, help_text="From `keys/count/`.")
     revision = _revision("From `keys/count/`.", min_value=1)
     confirm = _text("For the empty prefix: the name of the cluster.")
+    accept = _text(
+        "`prefix_changed` deletes whatever keys the prefix has. A repeated request "
+        "then deletes the newer keys too."
+    )
 
 
 class KeyQuery(StrictSerializer):

@@ -1,11 +1,9 @@
-"""When deletes of single keys count as one delete, made by a loop."""
+"""When deletes of single keys are shown as one delete, made by a loop.
+
+That is a guess. Shorter runs are listed one by one, and so are deletes with a pause.
+"""
 
 # Other clients' revisions between two deletes of a loop
 MAX_GAP = 20
-# Fewer deletes may be unrelated, and a key may have been edited between them.
-_MIN_KEYS = 5
-
-
-def is_loop(keys: int, revisions: int) -> bool:
-    """Judge single deletes that are spread over a number of revisions."""
-    return keys == revisions or keys >= _MIN_KEYS
+MAX_PAUSE_SECONDS = 2.0
+MIN_LOOP_KEYS = 11

@@ -7,6 +7,7 @@ from clusters.core.errors import (
     Unavailable,
 )
 from clusters.core.keyspace.encoding import key_to_text
+from clusters.core.keyspace.limits import MAX_DELETED_KEYS
 from clusters.core.text import Text, quote, say
 
 CLUSTER_UNAVAILABLE = "cluster_unavailable"
@@ -16,6 +17,7 @@ UNAVAILABLE_CODES = (CLUSTER_UNAVAILABLE, NO_QUORUM, WRITE_UNCONFIRMED)
 REVISION_COMPACTED = "revision_compacted"
 FUTURE_REVISION = "future_revision"
 RESPONSE_TOO_LARGE = "response_too_large"
+PREFIX_CHANGED = "prefix_changed"
 PERMISSION_DENIED = "key_permission_denied"
 
 
@@ -160,11 +162,31 @@ def key_changed_error(
     )
 
 
-def prefix_changed_error() -> ConflictError:
+def prefix_changed_error(key: bytes = b"") -> ConflictError:
+    """Name a key that was written or deleted since the count, if one is known."""
+    text = say("The keys with this prefix have changed since they were counted.")
+    if key:
+        text = say(
+            "The keys with this prefix have changed since they were counted, such as "
+            "{key}.",
+            key=quote(key_to_text(key)),
+        )
     return ConflictError(
-        say("The keys with this prefix have changed since they were counted."),
-        code="prefix_changed",
-        advice=say("Nothing was deleted. Count them again."),
+        text,
+        code=PREFIX_CHANGED,
+        advice=say(
+            "Nothing was deleted. Stop the client that writes them and count again, or "
+            "accept `prefix_changed` to delete whatever keys the prefix then has."
+        ),
+        extra={"key": key_to_text(key) or None},
+    )
+
+
+def too_many_keys_text() -> Text:
+    return say(
+        "The panel deletes at most {count} keys at once, because etcd blocks other "
+        "writes meanwhile. Use a longer prefix.",
+        count=MAX_DELETED_KEYS,
     )
 
 

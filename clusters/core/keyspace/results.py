@@ -193,23 +193,26 @@ class PrefixCount:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PastDelete:
-    """The revisions just `before` a delete and at its end, and the count's fall."""
+    """The revisions just `before` a delete and at its end, and a sample of its keys."""
 
     before: int
     last: int
     keys: int
+    sample: tuple[str, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PastDeletes:
     """The deletes under a prefix that etcd's history has, newest first.
 
-    The ends of leases are apart. Unless `is_complete`, the search ran out of time.
+    The ends of leases are apart. Unless `is_complete`, the search may have missed the
+    last delete. If it `has_more`, it may have missed earlier ones.
     """
 
     deletes: tuple[PastDelete, ...]
     lease_ends: tuple[PastDelete, ...] = ()
     is_complete: bool = True
+    has_more: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -2,13 +2,15 @@
 
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from clusters.backups.import_plan import ImportPlanner, PartialPlan
 from clusters.backups.key_comparison import PartialComparison, compare_values
-from clusters.backups.key_pairs import KeyScope
+from clusters.backups.key_pairs import KeyScope, KeySource
+from clusters.backups.past_keys import PastKeys
 from clusters.core.backups.key_comparison import (
     COMPARE_KEYS,
     SNAPSHOT_DOWNLOADING,
@@ -17,13 +19,15 @@ from clusters.core.backups.key_comparison import (
 from clusters.core.backups.key_import import ImportOptions
 from clusters.core.backups.manifest import USE_A_COPY
 from clusters.core.errors import BackendError, ConflictError, NotFoundError
+from clusters.core.keyspace.undo import PastData
 from clusters.core.keyspace.wire import from_wire, to_wire
 from clusters.core.text import Text, say
 from clusters.engine import wiring
+from clusters.engine.backups.past_keys import prepare_past_keys
 from clusters.engine.keyspace.access import prepare_session
 from clusters.engine.keyspace.requests import refusals_as_conflicts
 from clusters.etcd.revision_keys import RevisionKeys
-from clusters.etcd_files.snapshot_key_cache import SnapshotKeyCache
+from clusters.etcd_files.snapshot_key_cache import KeyIndexCache, SnapshotKeyCache
 from clusters.models import Cluster, SnapshotCopy
 from clusters.models.backups.snapshot_damage import confirm_damage
 
@@ -31,6 +35,7 @@ from clusters.models.backups.snapshot_damage import confirm_damage
 PART_SECONDS = 5.0
 
 _indexes = SnapshotKeyCache()
+_past_keys = KeyIndexCache[PastKeys]()
 
 
 def prepare_comparison(kind: str, params: Mapping[str, Any]) -> Callable[[], Any]:
@@ -45,15 +50,14 @@ def prepare_comparison(kind: str, params: Mapping[str, Any]) -> Callable[[], Any
         if "file" in params:
             staging = wiring.get_snapshot_catalog().folder.imports
         else:
-            advice = say("Fix the destination, then compare again.")
-            path, sha256 = find_snapshot_file(params["snapshot"], advice)
+            open_source = _prepare_source(cluster, params, scope.prefix)
 
     def compare_snapshot() -> Any:
         with (
             refusals_as_conflicts(),
             confirming_damage(params["snapshot"]),
             connect(scope.first) as session,
-            _indexes.open(path, sha256, scope.prefix) as snapshot,
+            open_source() as snapshot,
         ):
             live = RevisionKeys(session, scope.first, query.revision)
             if kind != COMPARE_KEYS:
@@ -78,6 +82,20 @@ def prepare_comparison(kind: str, params: Mapping[str, Any]) -> Callable[[], Any
     return plan_import if "file" in params else compare_snapshot
 
 
+def _prepare_source(
+    cluster: Cluster, params: Mapping[str, Any], prefix: bytes
+) -> Callable[[], AbstractContextManager[KeySource]]:
+    """Return what opens a snapshot, or the `past` keys, which may need none."""
+    if snapshot := params["snapshot"]:
+        advice = say("Fix the destination, then compare again.")
+        path, sha256 = find_snapshot_file(snapshot, advice)
+    if "past" not in params:
+        return partial(_indexes.open, path, sha256, prefix)
+    data, name = from_wire(PastData, params["past"]), params["name"]
+    open_keys = partial(prepare_past_keys(cluster, data, snapshot, prefix), name)
+    return partial(_past_keys.lend, name, prefix, open_keys)
+
+
 @contextmanager
 def confirming_damage(*keys: str) -> Iterator[None]:
     """If the block meets damage, record and explain that of the snapshots."""
@@ -85,7 +103,7 @@ def confirming_damage(*keys: str) -> Iterator[None]:
         yield
     except BackendError as error:
         root = wiring.get_snapshot_catalog().folder.root
-        for key in keys if error.code == "snapshot_damaged" else ():
+        for key in filter(None, keys) if error.code == "snapshot_damaged" else ():
             if damage := confirm_damage(root, key):
                 raise damage from error
         raise

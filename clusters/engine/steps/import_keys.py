@@ -1,7 +1,9 @@
 """The step that imports, copies or renames keys: a restore from a staged file."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 from itertools import chain, repeat
+from typing import cast
 
 from clusters.backups.import_plan import ImportPlanner
 from clusters.backups.key_pairs import KeyPair, KeyScope, Window
@@ -14,6 +16,7 @@ from clusters.core.errors import BackendError
 from clusters.core.keyspace.encoding import NUL, prefix_range
 from clusters.core.keyspace.errors import request_too_large_error
 from clusters.core.keyspace.limits import MAX_VALUE_BYTES
+from clusters.core.keyspace.revisions import Revisions
 from clusters.core.text import say
 from clusters.engine.steps.restore_keys import KeyRestore, WriteKeys
 from clusters.etcd.revision_keys import ConditionalDelete, RevisionKeys
@@ -75,10 +78,22 @@ class _KeyImport(KeyRestore):
             yield keys.get_old_key(key) if is_old else key, outcome
         if renames:
             deletes = (self._build_delete(pairs[key]) for key in sorted(copied))
-            yield from delete_sources(live, deletes, self._job.guard)
+            try:
+                yield from delete_sources(live, deletes, self._job.guard)
+            finally:
+                self._record_deletes(live)
             if window.end > keys.last and pairs:
                 remaining = self._count_old_keys(live)
                 yield from repeat((b"", KeyOutcome.SOURCE_REMAINS), remaining)
+
+    def _record_deletes(self, live: RevisionKeys) -> None:
+        """Keep their revisions for an undo, also if the step fails now."""
+        if live.deleted_at:
+            added = Revisions.of((one, one) for one in live.deleted_at)
+            progress = cast("ImportProgress", self.progress)
+            self.progress = replace(progress, deleted_at=progress.deleted_at | added)
+            self._job.progress(self.progress.as_json())
+            live.deleted_at.clear()
 
     def _count_old_keys(self, live: RevisionKeys) -> int:
         """Count in the cluster, where clients may have added keys since the export."""

@@ -2,13 +2,21 @@
 
 from collections.abc import Mapping
 from contextlib import suppress
+from itertools import chain
 from typing import Any
 
 from clusters.core.errors import BackendError, ConflictError
 from clusters.core.keyspace import errors
-from clusters.core.keyspace.encoding import key_from_text, key_to_text, prefix_range
+from clusters.core.keyspace.encoding import (
+    NUL,
+    key_from_text,
+    key_to_text,
+    prefix_range,
+)
+from clusters.core.keyspace.limits import MAX_DELETED_KEYS
 from clusters.core.keyspace.results import PrefixCount, WriteResult
 from clusters.etcd.compat import etcdrpc
+from clusters.etcd.keyspace.past_values import iter_keys_at, iter_removed
 from clusters.etcd.keyspace.session import KeySession
 
 _SAMPLE_KEYS = 10
@@ -66,17 +74,26 @@ def count_prefix(session: KeySession, prefix: bytes) -> PrefixCount:
 
 
 def delete_prefix(
-    session: KeySession, prefix: bytes, count: int, revision: int
+    session: KeySession,
+    prefix: bytes,
+    count: int,
+    revision: int,
+    *,
+    accepts_changes: bool = False,
 ) -> WriteResult:
     """Delete the keys if there are `count`, and none was written after `revision`.
 
     etcd cannot compare a count, so only the second condition is atomic. It ensures that
-    no uncounted key or value is deleted.
+    no uncounted key or value is deleted. Whoever `accepts_changes` deletes those too.
     """
     key, end = prefix_range(prefix)
     current = session.range(key, end, count_only=True)
-    if current.count != count or current.header.revision < revision:
+    if current.count > MAX_DELETED_KEYS:
+        raise ConflictError(errors.too_many_keys_text(), code="too_many_keys")
+    if current.header.revision < revision:  # these are other data
         raise errors.prefix_changed_error()
+    if current.count != count and not accepts_changes:
+        raise errors.prefix_changed_error(_find_changed(session, prefix, revision))
     is_unchanged = etcdrpc.Compare(
         key=key,
         range_end=end,
@@ -87,14 +104,25 @@ def delete_prefix(
     delete = etcdrpc.DeleteRangeRequest(key=key, range_end=end)
     response = session.txn(
         etcdrpc.TxnRequest(
-            compare=[is_unchanged],
+            compare=[] if accepts_changes else [is_unchanged],
             success=[etcdrpc.RequestOp(request_delete_range=delete)],
         )
     )
     if not response.succeeded:
-        raise errors.prefix_changed_error()
+        raise errors.prefix_changed_error(_find_changed(session, prefix, revision))
     deleted = response.responses[0].response_delete_range.deleted
     return WriteResult(revision=response.header.revision, count=deleted)
+
+
+def _find_changed(session: KeySession, prefix: bytes, revision: int) -> bytes:
+    """Return a key that was written after the revision or, failing that, deleted."""
+    with suppress(BackendError):  # such as a compaction
+        now = session.range(prefix or NUL, count_only=True).header.revision
+        pages = iter_keys_at(session, prefix, now, keys_only=True)
+        written = (kv.key for kvs in pages for kv in kvs if kv.mod_revision > revision)
+        deleted = chain.from_iterable(iter_removed(session, prefix, revision, now))
+        return next(chain(written, deleted), b"")
+    return b""
 
 
 def _has_revision(key: bytes, mod_revision: int) -> Any:

@@ -2,26 +2,33 @@
 
 from argparse import Namespace
 from contextlib import suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import partial
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions.backups.deleted_keys import find_last_delete
+from clusters.actions.backups.deleted_keys import find_deletes
 from clusters.actions.backups.key_restore import (
     KeyRestorePreview,
     preview_key_restore,
     restore_keys,
 )
+from clusters.actions.backups.past_keys import advising_earlier_data, preview_past_keys
 from clusters.actions.backups.point_in_time_restore import restore_point_keys
 from clusters.actions.backups.restore_dry_run import count_selected_keys
+from clusters.actions.backups.undo_delete import (
+    UndoRequest,
+    preview_delete_undo,
+    undo_delete,
+)
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.core.backups.key_counts import describe_selected_keys
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.errors import NotFoundError, SpecError, field_error
+from clusters.core.keyspace.undo import LAST
 from clusters.core.text import say
 from clusters.management.base import ExitCode
 from clusters.management.dry_runs import problems_json
@@ -32,6 +39,7 @@ from clusters.management.moments import (
     preview_moment,
     print_notes,
 )
+from clusters.management.past_deletes import deletes_json, describe_deletes
 from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.management.restore_command import RestoreCommand
 from clusters.management.snapshot_keys import (
@@ -44,6 +52,7 @@ from clusters.queries import OperationProgress
 from clusters.queries.backups.point_in_time import PointInTimePreview
 from clusters.queries.backups.point_in_time_checks import check_keys
 from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.lookup import find_history
 from clusters.queries.texts import translate
 
 
@@ -52,6 +61,7 @@ class Command(RestoreCommand):
 
     help = gettext_noop("Restore single keys from a snapshot, without downtime.")
     examples = (
+        "shop --prefix /config/ --undo-delete last --dry-run",
         "shop --prefix /config/ --dry-run",
         "shop --at '10m ago' --prefix /config/ --changed --wait",
         "1f3a9c2e --key /config/limits --wait",
@@ -62,7 +72,15 @@ class Command(RestoreCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         add_subject_arguments(parser)
         add_moment_arguments(parser)
-        scope = parser.add_mutually_exclusive_group(required=True)
+        parser.add_argument(
+            "--undo-delete",
+            metavar="DELETES",
+            help=_(
+                "restore only the keys of these deletes: revisions such as 41,57-60, "
+                "the ID of a rename, or last"
+            ),
+        )
+        scope = parser.add_mutually_exclusive_group()
         scope.add_argument(
             "--prefix", help=_("restore the missing keys with this prefix ('' for all)")
         )
@@ -106,8 +124,16 @@ class Command(RestoreCommand):
             changed=args.changed,
             without_lease=args.without_lease,
         )
+        if args.undo_delete is not None:
+            return self._undo(args, selection)
+        if args.prefix is None and not args.key:
+            text = say("Give --prefix, --key or --undo-delete.")
+            raise field_error("prefix", "required", text)
         if has_moment(args):
             return self._restore_moment(args, selection)
+        return self._restore_snapshot(args, selection)
+
+    def _restore_snapshot(self, args: Namespace, selection: KeySelection) -> ExitCode:
         if args.revision and not args.json:
             template = _(
                 "--revision only skips keys that were written later. To restore the "
@@ -144,14 +170,61 @@ class Command(RestoreCommand):
         )
         return self.report_operation(args, operation)
 
+    def _undo(self, args: Namespace, selection: KeySelection) -> ExitCode:
+        name, history = find_history(args.snapshot, scope=self.actor.scope)
+        if has_moment(args) or args.cluster not in {None, name}:
+            text = say("An undo takes no time, revision or other cluster.")
+            raise field_error("undo_delete", "invalid", text)
+        wanted = UndoRequest(
+            deletes=args.undo_delete, selection=selection, snapshot=history
+        )
+        compare = partial(
+            preview_delete_undo,
+            self.actor,
+            name,
+            wanted,
+            args.revision,
+            accept=args.accept,
+        )
+        with self.warnings_held_back():
+            found = after_download(self, compare)
+            counts = found.keys.keys_now, found.keys.keys_afterwards
+            prefix = None if selection.keys else found.selection.prefix
+            self.lead_with_keys(args, *counts, describe_selected_keys(prefix, *counts))
+        for line in () if args.json else describe_deletes(found):
+            self.print_line(line)
+        if args.dry_run:
+            self._print_preview(args, found.keys, **deletes_json(found))
+            return ExitCode.DONE
+        if wanted.deletes.strip() == LAST and (last := found.found.last):
+            wanted = replace(wanted, deletes=last.id)  # another delete may follow
+        compared = {
+            "revision": found.keys.revision,
+            "cluster_id": found.keys.cluster_id,
+        }
+        operation = with_accepted_warnings(
+            self,
+            args,
+            lambda codes: undo_delete(
+                self.actor, name, wanted, accept=codes, **compared
+            ),
+            _("Do it anyway? [y/N] "),
+        )
+        return self.report_operation(args, operation)
+
     def _restore_moment(self, args: Namespace, selection: KeySelection) -> ExitCode:
-        name, moment, point_in_time = preview_moment(self, args)
+        own = find_history(args.snapshot, scope=self.actor.scope)[0]
+        with advising_earlier_data(own, selection):
+            name, moment, point_in_time = preview_moment(self, args)
         if args.cluster and not (args.cluster == name and moment.parse(name).cluster):
             text = say("For another cluster, first write a snapshot of that time.")
             raise field_error("cluster", "other_cluster", text)
         moment.parse(name).require_cluster()
-        point_in_time = count_selected_keys(self.actor, name, point_in_time, selection)
-        self._lead(args, point_in_time)
+        subjects = self.actor, name, point_in_time, selection
+        with self.warnings_held_back():
+            compared = preview_past_keys(*subjects, args.accept)
+            point_in_time = count_selected_keys(*subjects, compared)
+            self._lead(args, point_in_time)
         if point_in_time.keys_afterwards == 0 and not args.json:
             self.print_error(
                 _(
@@ -165,7 +238,10 @@ class Command(RestoreCommand):
         if args.dry_run:
             check_keys(name, moment, point_in_time, selection, args.accept)
             if args.json:
-                self.print_json(moment_json(point_in_time))
+                keys = {"compared": compared and _as_json(compared)}
+                self.print_json(moment_json(point_in_time) | keys)
+            elif compared:
+                self._print_preview(args, replace(compared, problems=()))
             return ExitCode.DONE
         operation = with_accepted_warnings(
             self,
@@ -193,24 +269,24 @@ class Command(RestoreCommand):
         """Say so if the data lacks the values that the last delete removed."""
         if args.prefix is None or args.json:
             return
-        found = find_last_delete(self.actor, name, args.prefix)
+        found = find_deletes(self.actor, name, args.prefix)
         if (last := found.last) and last.before != revision:
             if revision is None:
                 template = _(
                     "For the values just before the last delete under the prefix, "
-                    "use: --at-revision %s"
+                    "use: --undo-delete %s"
                 )
             elif revision < last.before:
                 template = _(
                     "This data is older than the last delete under the prefix. For "
-                    "the values just before it, use: --at-revision %s"
+                    "the values just before it, use: --undo-delete %s"
                 )
             else:
                 template = _(
                     "This data is from after the last delete under the prefix. For "
-                    "the values just before it, use: --at-revision %s"
+                    "the values just before it, use: --undo-delete %s"
                 )
-            self.print_error(template % last.before)
+            self.print_error(template % last.id)
         if not found.is_complete:
             self.print_error(
                 _(
@@ -222,10 +298,11 @@ class Command(RestoreCommand):
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(progress.explanation)
 
-    def _print_preview(self, args: Namespace, preview: KeyRestorePreview) -> None:
+    def _print_preview(
+        self, args: Namespace, preview: KeyRestorePreview, **more: object
+    ) -> None:
         if args.json:
-            problems = problems_json(preview.problems)
-            self.print_json(asdict(preview) | {"problems": problems})
+            self.print_json(_as_json(preview) | more)
             return
         for line in key_table(preview.keys):
             self.print_line(line)
@@ -249,3 +326,8 @@ class Command(RestoreCommand):
             self.print_line(f"{problem.code}: {translate(problem.text)}")
         template = _("To skip keys that are written from now on, add: --revision %s")
         self.print_line(template % preview.revision)
+
+
+def _as_json(preview: KeyRestorePreview) -> dict[str, object]:
+    fields = {name: one for name, one in asdict(preview).items() if name != "counts"}
+    return fields | {"problems": problems_json(preview.problems)}

@@ -20,6 +20,7 @@ from clusters.core.backups.restore_window import Part, Run
 from clusters.core.errors import BackendError, ConflictError
 from clusters.core.keyspace.encoding import common_prefix, key_to_text
 from clusters.core.keyspace.results import KeyValue
+from clusters.core.keyspace.undo import take_sample
 from clusters.models import Cluster, Snapshot
 from clusters.models.backups.folder_identity import require_folder
 from clusters.models.backups.snapshot_damage import confirm_damage
@@ -37,9 +38,9 @@ _FETCHED_FILES = 200
 class Change:
     """The matching changes of one revision; `key` is that of the first.
 
-    `prefix` is common to the deleted keys. Unless `is_timed`, the changes were made
-    before `at`. `base` is the ID of the snapshot from which the previous revision can
-    be written, if there is one.
+    `prefix` is common to the deleted keys, and `deleted` is a sample of them. Unless
+    `is_timed`, the changes were made before `at`. `base` is the ID of the snapshot from
+    which the previous revision can be written, if there is one.
     """
 
     revision: int
@@ -47,6 +48,7 @@ class Change:
     is_timed: bool
     key: str
     prefix: str
+    deleted: tuple[str, ...]
     puts: int
     deletes: int
     base: str
@@ -180,6 +182,7 @@ def _scan(
             is_timed=at > segment.timed_from or segment.since == segment.timed_from,
             key=key_to_text(first.kv.key),
             prefix=key_to_text(common_prefix(deleted)),
+            deleted=tuple(map(key_to_text, take_sample(deleted))),
             puts=1 + len(others) - deletes,
             deletes=deletes,
             base=str(Snapshot.id_of(base.key)) if base else "",

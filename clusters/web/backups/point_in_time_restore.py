@@ -1,6 +1,5 @@
 """The Restore page of a cluster: a goal, a moment, a preview and a confirmation."""
 
-from contextlib import suppress
 from typing import Any
 
 from django.http import HttpRequest, HttpResponse
@@ -10,7 +9,8 @@ from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_http_methods
 
 from clusters import queries
-from clusters.actions.backups.deleted_keys import find_last_delete
+from clusters.actions.backups.deleted_keys import find_deletes
+from clusters.actions.backups.past_keys import advising_earlier_data
 from clusters.actions.backups.point_in_time import preview_point_in_time
 from clusters.actions.backups.point_in_time_restore import (
     restore_point_as_new,
@@ -18,35 +18,28 @@ from clusters.actions.backups.point_in_time_restore import (
     restore_point_keys,
 )
 from clusters.actions.backups.restore_dry_run import (
-    count_selected_keys,
-    list_returning_keys,
     read_point_in_place,
 )
 from clusters.core.backups.choice_messages import SEVERAL_HISTORIES
 from clusters.core.backups.key_counts import (
     describe_new_cluster_keys,
-    describe_selected_keys,
 )
 from clusters.core.backups.key_restore import KeySelection
-from clusters.core.errors import ConflictError, SpecError
-from clusters.core.keyspace.parameters import parse_prefix
+from clusters.core.errors import ConflictError, SpecError, Unavailable
 from clusters.core.quantities import parse_integer
 from clusters.models import Cluster, Operation
 from clusters.queries.backups.dry_runs import discarded_writes_warning, restore_notes
 from clusters.queries.backups.point_in_time import (
-    PointInTimePreview,
     find_subject,
     list_histories,
 )
 from clusters.queries.backups.point_in_time_checks import (
     Moment,
     as_new_warnings,
-    point_key_problems,
 )
-from clusters.queries.backups.recorded_changes import count_later_deletes
 from clusters.queries.backups.snapshots import get_snapshot, source_row
 from clusters.queries.texts import translate
-from clusters.web.backups import restore_as_new
+from clusters.web.backups import deleted_keys, restore_as_new
 from clusters.web.backups.clone import clone_context
 from clusters.web.backups.restore import (
     cautions_context,
@@ -59,7 +52,6 @@ from clusters.web.backups.restore import (
 from clusters.web.responses import error_status, get_actor, requires
 
 _FIELDS = ("at", "revision", "confirm", "accept")
-_SHOWN_KEYS = 5
 _NO_MOMENT = {"goal", "what", "prefix"}
 
 
@@ -83,18 +75,18 @@ def restore(request: HttpRequest, name: str) -> HttpResponse:
         context |= clone_context(request, name) if chooser["when"] == "now" else {}
         return render(request, "snapshots/restore.html", context)
     try:
+        if "shown_deletes" in request.POST:
+            return deleted_keys.submit_undo(request, name)
         if restore_as_new.is_submission(request):
             return redirect("operation", operation_id=_submit(request, name).pk)
     except (SpecError, ConflictError) as error:
         failure = error
     try:
-        if chooser["what"] == "keys" and chooser["when"] in {"delete", "newest"}:
-            found = find_last_delete(get_actor(request), name, chooser["prefix"])
-            chooser |= {"last_delete": found.last, "is_searched": found.is_complete}
-        context |= _preview_context(request, name, chooser, target.cluster, failure)
-    except (SpecError, ConflictError) as error:
-        failure = error
+        _add_preview(request, context, target.cluster, failure)
+    except (SpecError, ConflictError, Unavailable) as error:
+        failure = error if not isinstance(error, Unavailable) else _as_conflict(error)
         context["histories"] = list_histories(target.cluster_uuid)
+        context["earlier_snapshot"] = getattr(error, "snapshot", "")
     is_first_visit = request.method != "POST" and params.keys() <= _NO_MOMENT
     problems = failure.problems if isinstance(failure, SpecError) else ()
     is_choice = [problem.code for problem in problems] == [SEVERAL_HISTORIES]
@@ -105,16 +97,45 @@ def restore(request: HttpRequest, name: str) -> HttpResponse:
     return render_confirmation(request, "snapshots/restore.html", context, status)
 
 
+def _as_conflict(error: Unavailable) -> ConflictError:
+    return ConflictError(error.text, code=error.code, advice=error.advice)
+
+
+def _add_preview(
+    request: HttpRequest,
+    context: dict[str, Any],
+    cluster: Cluster | None,
+    failure: SpecError | ConflictError | None,
+) -> None:
+    """The list of deletes stays in the context if the chosen ones fail."""
+    name, chooser = context["name"], context["chooser"]
+    if chooser["what"] != "keys":
+        context |= _preview_context(request, name, chooser, cluster, failure)
+        return
+    if chooser["when"] in {"delete", "newest"}:
+        joins = "apart" not in request.GET
+        found = find_deletes(
+            get_actor(request), name, chooser["prefix"], joins_loops=joins
+        )
+        chooser |= {"last_delete": found.last, "is_searched": found.is_complete}
+        if chooser["when"] == "delete" and (found.deletes or "delete" in request.GET):
+            context["deletes"] = deletes = deleted_keys.deletes_context(request, found)
+            if chosen := deletes["chosen"]:
+                context |= deleted_keys.undo_context(request, name, chosen, found)
+            return
+    with advising_earlier_data(name, KeySelection(prefix=chooser["prefix"])):
+        context |= _preview_context(request, name, chooser, cluster, failure)
+
+
 def _submit(request: HttpRequest, name: str) -> Operation:
     actor, data, moment = get_actor(request), request.POST, _read_shown(request)
     accept = data.getlist("accept")
     if data.get("way") == "keys":
-        selection = KeySelection(
-            prefix=request.GET.get("prefix", ""),
-            changed="changed" in data,
-            without_lease="without_lease" in data,
+        selection = deleted_keys.read_selection(request)
+        compared = parse_integer(data.get("compared", "")) or 0
+        return restore_point_keys(
+            actor, name, moment, selection, revision=compared, accept=accept
         )
-        return restore_point_keys(actor, name, moment, selection, accept=accept)
     if data.get("way") == "in_place":
         return restore_point_in_place(
             actor,
@@ -141,11 +162,10 @@ def _preview_context(
     cluster: Cluster | None,
     failure: SpecError | ConflictError | None,
 ) -> dict[str, Any]:
-    last = chooser.get("last_delete")
     wanted: dict[str, Any] = {
         "now": {"at": "latest"},
         "newest": {"at": "latest"},
-        "delete": {"revision": last.before} if last else {"at": "latest"},
+        "delete": {"at": "latest"},
         "time": {"at": chooser["at"]},
         "revision": {"revision": parse_integer(chooser["revision"]) or 0},
     }[chooser["when"]]
@@ -163,9 +183,7 @@ def _preview_context(
         "accepted": request.POST.getlist("accept"),
     }
     if cluster and chooser["what"] == "keys":
-        return context | _keys_context(
-            request, cluster, chooser["prefix"], point_in_time
-        )
+        return context | deleted_keys.moment_context(request, cluster, point_in_time)
     if cluster and cluster.is_managed and chooser["where"] == "same":
         point_in_time, problems = read_point_in_place(
             get_actor(request), name, point_in_time
@@ -189,28 +207,3 @@ def _preview_context(
             describe_new_cluster_keys(point_in_time.keys_afterwards)
         )
     return context
-
-
-def _keys_context(
-    request: HttpRequest,
-    cluster: Cluster,
-    prefix: str,
-    point_in_time: PointInTimePreview,
-) -> dict[str, Any]:
-    selection = KeySelection(prefix=prefix)
-    problems = (*point_key_problems(selection), *point_in_time.cautions)
-    context = choices_context(request, problems)
-    counted = count_selected_keys(
-        get_actor(request), cluster.name, point_in_time, selection
-    )
-    counts = describe_selected_keys(prefix, counted.keys_now, counted.keys_afterwards)
-    actor = get_actor(request)
-    first = list_returning_keys(
-        actor, cluster.name, point_in_time, prefix, _SHOWN_KEYS + 1
-    )
-    context |= {"first": first[:_SHOWN_KEYS], "has_more": len(first) > _SHOWN_KEYS}
-    with suppress(ConflictError):  # the operation waits for files or reports damage
-        context["deletes"] = count_later_deletes(
-            cluster, parse_prefix(prefix), point_in_time.revision
-        )
-    return {"point_in_time": counted, "keys": context, "key_counts": translate(counts)}

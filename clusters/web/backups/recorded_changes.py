@@ -34,7 +34,6 @@ from clusters.web.responses import error_status, get_actor, handle_panel_errors
 
 # In the units of the chart's viewBox, for each of puts and deletes.
 _HEIGHT = 40
-_DELETES = 20
 _TICKS, _RECENT_SECONDS = 5, 3600
 _MIN_SECONDS, _MAX_SECONDS = 300, 31 * 86_400
 
@@ -126,7 +125,7 @@ def changes(request: HttpRequest, name: str) -> HttpResponse:
         if not context["window"].ranges:
             actor, prefix = get_actor(request), data.get("prefix", "")
             context["past"] = list_past_deletes(
-                actor, name, prefix, _DELETES, (wanted.since, wanted.until)
+                actor, name, prefix, (wanted.since, wanted.until)
             )
     except (SpecError, ConflictError) as error:
         context |= form_error_context(error, "since", "until")

@@ -197,10 +197,11 @@ def chooser_context(
         key: params.get(key, "").strip() for key in ("at", "revision", "snapshot")
     }
     implied = (when for when, key in _WHEN.items() if values.get(key))
+    is_history = params.get("history") and "delete" not in params
     when = (
         params.get("when", "")
         if params.get("when") in _WHEN
-        else next(implied, "newest" if params.get("history") else "delete")
+        else next(implied, "newest" if is_history else "delete")
     )
     when = "snapshot" if shown else when
     # A cluster that serves has newer data than any that is stored.

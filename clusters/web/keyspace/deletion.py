@@ -14,6 +14,8 @@ from clusters.actions.keyspace import writes
 from clusters.actions.keyspace.listing import count_prefix
 from clusters.actions.keyspace.values import read_value
 from clusters.core.errors import ConflictError, SpecError
+from clusters.core.keyspace.encoding import common_prefix, key_to_text
+from clusters.core.keyspace.errors import PREFIX_CHANGED
 from clusters.core.keyspace.formats import short_preview
 from clusters.core.keyspace.limits import MAX_DELETED_KEYS
 from clusters.core.keyspace.parameters import parse_selection
@@ -23,6 +25,7 @@ from clusters.web.keyspace.errors import handle_key_errors
 from clusters.web.keyspace.forms import authorize_writes, render_form
 from clusters.web.keyspace.links import key_url, parent_prefix, prefix_url
 from clusters.web.keyspace.parameters import number_param
+from clusters.web.refusals import accepted_codes
 from clusters.web.responses import get_actor
 
 
@@ -65,10 +68,13 @@ def delete_prefix(request: HttpRequest, name: str) -> HttpResponse:
     prefix = request.GET.get("prefix", "")
     if request.method == "POST":
         count = number_param(request.POST, "count")
-        revision = number_param(request.POST, "revision")
+        revision, accept = (
+            number_param(request.POST, "revision"),
+            accepted_codes(request),
+        )
         try:
             done = writes.delete_prefix(
-                actor, name, prefix, count=count, revision=revision
+                actor, name, prefix, count=count, revision=revision, accept=accept
             )
         except ConflictError as error:
             conflict = error
@@ -83,6 +89,7 @@ def delete_prefix(request: HttpRequest, name: str) -> HttpResponse:
         "found": found,
         "more": found.count - len(found.keys),
         "max_count": MAX_DELETED_KEYS,
+        "has_changed": conflict and conflict.code == PREFIX_CHANGED,
         "snapshot": _latest_snapshot(name),
         "back": prefix_url(name, prefix),
     }
@@ -101,11 +108,12 @@ def delete_selected(request: HttpRequest, name: str) -> HttpResponse:
     keys = {key: number_param({"keys": number}, "keys") for number, _, key in selected}
     context: dict[str, Any] = {"back": prefix_url(name, prefix)}
     try:
-        parse_selection(keys)
+        shared = key_to_text(common_prefix(parse_selection(keys)))
         if "confirm" in request.POST:
             done = writes.delete_selected(get_actor(request), name, keys)
             _report_deleted(request, done)
-            return redirect(context["back"])
+            undo = {"deleted": shared, "before": done.revision - 1, "selected": 1}
+            return redirect(prefix_url(name, prefix, **undo))
     except (ConflictError, SpecError) as error:
         return render_form(request, name, "keys/delete_selected.html", context, error)
     context |= {"selected": list(keys.items()), "snapshot": _latest_snapshot(name)}
@@ -119,7 +127,7 @@ def _report_deleted(request: HttpRequest, done: WriteResult) -> None:
 
 def _redirect_to_parent(name: str, deleted: str, done: WriteResult) -> HttpResponse:
     """`before` is the last revision that has the deleted keys."""
-    parent, before = parent_prefix(deleted), done.revision - 1
+    parent, before = parent_prefix(deleted), done.count and done.revision - 1
     return redirect(prefix_url(name, parent, deleted=deleted, before=before))
 
 

@@ -4,6 +4,7 @@ from typing import Any
 
 from django.http import HttpRequest
 
+from clusters.actions.backups.past_keys import can_undo_delete
 from clusters.actions.keyspace.listing import list_keys, measure_space
 from clusters.core.keyspace.cursor import PageCursor
 from clusters.core.keyspace.encoding import NUL, key_from_text
@@ -27,13 +28,14 @@ def browse(request: HttpRequest, name: str) -> dict[str, Any]:
     query, actor = request.GET.copy(), get_actor(request)
     revision = number_param(query, "revision")
     page = _list_page(request, name, query.get("prefix", ""), revision)
-    stays = any(query.get(each) for each in ("stay", "cursor", "deleted"))
+    stays = any(query.get(each) for each in ("stay", "cursor", "deleted", "before"))
     for _ in range(0 if stays else _MAX_OPENED_FOLDERS):
         if page.cursor or [entry.is_folder for entry in page.entries] != [True]:
             break
         query["prefix"] = page.entries[0].key
         page = _list_page(request, name, page.entries[0].key, revision)
-    prefix = query.get("prefix", "")
+    prefix, before = query.get("prefix", ""), number_param(query, "before")
+    deleted = query.get("deleted", "")
     return {
         "page": page,
         "query": query,
@@ -43,7 +45,8 @@ def browse(request: HttpRequest, name: str) -> dict[str, Any]:
         and key_writes_view(name).allowed,
         "asked_revision": revision,
         "at_revision": revision if revision == page.revision else 0,
-        "before_delete": number_param(request.GET, "before"),
+        "before_delete": before,
+        "can_undo": before and can_undo_delete(actor, name, deleted, before + 1),
     }
 
 

@@ -12,7 +12,7 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.actions.backups import deleted_keys, listing
-from clusters.actions.backups.deleted_keys import find_last_delete
+from clusters.actions.backups.deleted_keys import find_deletes
 from clusters.actions.backups.point_in_time import preview_point_in_time
 from clusters.actions.backups.point_in_time_restore import restore_point_keys
 from clusters.backups.point_in_time import read_users
@@ -119,6 +119,11 @@ def test_after_an_external_cluster_restarts_empty_the_user_chooses_the_history(
     assert chosen.revision == 4
 
 
+def read_choice(page):
+    chosen = re.search(r'name="shown_deletes" value="([^"]*)"', page)[1]
+    return {"delete": chosen, "shown_deletes": chosen}
+
+
 def test_deletes_are_undone_exactly_from_the_backups_tab(log, keys, admin_client):
     with log.recording():
         log.take_base()
@@ -136,8 +141,8 @@ def test_deletes_are_undone_exactly_from_the_backups_tab(log, keys, admin_client
         page = admin_client.get(url).content.decode()
         url = re.search(link, page)[1].replace("&amp;", "&")
     page = admin_client.get(url).content.decode()
-    assert "since then: at least 30." in page
-    shown = dict(re.findall(r'name="(shown|source)" value="([^"]*)"', page))
+    assert "0 keys now, 30 afterwards." in page
+    shown = read_choice(page)
     assert admin_client.post(url, {"way": "keys", **shown}).status_code == 302
     assert log.finish(Operation.objects.get(kind="restore_keys")).state == "succeeded"
     assert keys.values() == before | {"compacted": b"1"}
@@ -204,23 +209,26 @@ def test_some_keys_are_taken_from_just_before_their_delete_without_a_change_log(
         return admin_client.get(url).content.decode()
 
     changes = read(f"/clusters/prod/changes/?prefix={prefix}")
-    assert f'revision={revision}">Undo these deletes' in changes
+    assert f'delete={revision + 1}">Undo these deletes' in changes
     shown = manage("restore_keys", "prod", "--prefix", prefix, "--dry-run")
     assert shown.out.startswith(f"Under {prefix}: 0 keys now, 30 afterwards.")
-    assert f"--at-revision {revision}" in shown.err
+    assert f"--undo-delete {revision + 1}" in shown.err
     url = f"/clusters/prod/restore/?what=keys&prefix={prefix}"
     assert 'id="later-delete"' in read(f"{url}&when=newest")
     assert 'id="no-delete"' in read(f"{url}none")
     page = read(url)
     assert f"Under {prefix}: 0 keys now, 31 afterwards." in page
-    assert "The last delete removed 31 keys." in page
+    assert "<strong>31 keys</strong>" in page
+    earlier = read(f"{url}&revision={revision}")
+    assert f"Under {prefix}: 0 keys now, 31 afterwards." in earlier
     moment = ("--at-revision", str(revision), "--dry-run")
-    for text in (page, manage("restore_keys", "prod", "--prefix", prefix, *moment).out):
+    printed = manage("restore_keys", "prod", "--prefix", prefix, *moment).out
+    for text in (earlier, printed):
         assert "The data comes from" in text
         assert "Users and roles are" not in text
     mistyped = manage("restore_keys", "prod", "--prefix", f"{prefix}none", *moment)
     assert "No key had this prefix at that moment." in mistyped.err
-    shown = dict(re.findall(r'name="(shown|source)" value="([^"]*)"', page))
+    shown = read_choice(page)
     assert admin_client.post(url, {"way": "keys", **shown}).status_code == 302
     assert finish(Operation.objects.get(kind="restore_keys")).state == "succeeded"
     assert keys.values() == before
@@ -232,7 +240,7 @@ def test_the_last_delete_comes_from_the_change_log_after_a_compaction(log, keys)
         revision = put(keys, a="1", b="2")
         keys.delete_all()
         log.reach(logs.compact(keys))
-    found = find_last_delete(ACTOR, "prod", keys.prefix).last
+    found = find_deletes(ACTOR, "prod", keys.prefix).last
     assert (found.before, found.keys) == (revision, 2)
     past = preview_point_in_time(ACTOR, "prod", revision=revision)
     assert past.keys_afterwards == log.write(revision=revision).manifest["keys"]
@@ -244,10 +252,10 @@ def test_a_recorded_delete_from_before_a_reset_is_not_the_last(log, keys, monkey
         put(keys, a="1")
         keys.delete_all()
         log.reach(logs.compact(keys))
-    assert find_last_delete(ACTOR, "prod", keys.prefix).last
+    assert find_deletes(ACTOR, "prod", keys.prefix).last
     history = SimpleNamespace(current=Branch("", reset=time.time() + 1))
     monkeypatch.setattr(deleted_keys, "load_history", lambda _: history)
-    assert find_last_delete(ACTOR, "prod", keys.prefix).last is None
+    assert find_deletes(ACTOR, "prod", keys.prefix).last is None
 
 
 def test_a_recorded_loop_is_one_delete_and_the_end_of_a_lease_is_none(log, keys):
@@ -261,7 +269,7 @@ def test_a_recorded_loop_is_one_delete_and_the_end_of_a_lease_is_none(log, keys)
         keys.client.put(f"{keys.prefix}app/leased", "", lease)
         lease.revoke()
         log.reach(put(keys, other=""))
-    found = find_last_delete(ACTOR, "prod", f"{keys.prefix}app/")
+    found = find_deletes(ACTOR, "prod", f"{keys.prefix}app/")
     assert (found.last.before, found.last.keys, found.is_complete) == (
         revision,
         12,

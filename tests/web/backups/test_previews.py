@@ -5,7 +5,6 @@ from unittest.mock import Mock
 
 import pytest
 from django.contrib.auth.models import User
-from django.template.loader import render_to_string
 from django.utils import timezone
 
 from clusters import actions
@@ -16,6 +15,8 @@ from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import field_error
 from clusters.core.health.revision_times import RevisionTimes, Sighting
 from clusters.core.keyspace.results import PrefixCount
+from clusters.core.keyspace.revisions import Revisions
+from clusters.core.keyspace.undo import DeleteView, FoundDeletes
 from clusters.core.text import NOTHING
 from clusters.engine.operations.client_advice import advise_clients
 from clusters.management.commands import restore_keys
@@ -27,7 +28,6 @@ from clusters.models import (
     RevisionTime,
 )
 from clusters.queries.backups.dry_runs import in_place_preview
-from clusters.queries.key_times import DeleteView, FoundDeletes
 from tests.api.conftest import ApiClient
 from tests.management import conftest as commands
 from tests.support import builders
@@ -307,17 +307,17 @@ def test_the_deletes_in_etcd_are_those_of_the_chosen_period(
 def test_keys_that_no_snapshot_has_lead_to_the_moment_before_their_delete(
     history, manage, monkeypatch
 ):
-    deleted = DeleteView(before=41, last=42, keys=3, at=None)
+    deleted = DeleteView(revisions=Revisions.parse("42"), keys=3, missing=3)
     found = FoundDeletes(deletes=[deleted], is_complete=True)
 
     def refuse(*_, **__):
         raise field_error("prefix", "no_such_key", NOTHING)
 
-    monkeypatch.setattr(restore_keys, "find_last_delete", lambda *_: found)
+    monkeypatch.setattr(restore_keys, "find_deletes", lambda *_: found)
     monkeypatch.setattr(restore_keys, "preview_key_restore", refuse)
     done = manage("restore_keys", "a", "--prefix", "/app/")
 
-    assert (done.code, "--at-revision 41" in done.err) == (2, True)
+    assert (done.code, "--undo-delete 42" in done.err) == (2, True)
     assert "older" not in done.err
     guarded = manage("restore_keys", "a", "--prefix=/app/", "--revision=7", "--dry-run")
     assert "--at-revision 7" in guarded.err
@@ -327,9 +327,9 @@ def test_keys_that_no_snapshot_has_lead_to_the_moment_before_their_delete(
     ("revision", "hint"), [(40, "older"), (41, ""), (70, "after"), (100, "after")]
 )
 def test_only_the_moment_before_a_delete_needs_no_hint(monkeypatch, revision, hint):
-    loop = DeleteView(before=41, last=100, keys=59, at=None)
+    loop = DeleteView(revisions=Revisions.parse("42-100"), keys=59, missing=59)
     found = FoundDeletes(deletes=[loop], is_complete=True)
-    monkeypatch.setattr(restore_keys, "find_last_delete", lambda *_: found)
+    monkeypatch.setattr(restore_keys, "find_deletes", lambda *_: found)
     command = Mock()
 
     args = Namespace(prefix="/app/", json=False)
@@ -337,11 +337,3 @@ def test_only_the_moment_before_a_delete_needs_no_hint(monkeypatch, revision, hi
 
     printed = [call.args[0] for call in command.print_error.call_args_list]
     assert [hint in line for line in printed] == ([True] if hint else [])
-
-
-@pytest.mark.parametrize(("afterwards", "is_partial"), [(1, False), (None, True)])
-def test_missing_keys_are_partial_if_too_many_to_compare(afterwards, is_partial):
-    point_in_time = {"keys_afterwards": afterwards}
-    context = {"point_in_time": point_in_time, "keys": {"first": ["/a"]}}
-    html = render_to_string("snapshots/_restore_keys.html", context | {"name": "a"})
-    assert ("Some of the keys that are missing now" in html) == is_partial

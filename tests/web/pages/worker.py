@@ -122,11 +122,12 @@ _ANSWERS = {
         other_size=99_983,
     ),
     KeyRequest.COUNT: results.PrefixCount(**_LISTING, count=1204, keys=(KEY,)),
-    KeyRequest.MISSING: (KEY.encode(),),
+    KeyRequest.ABSENT: (KEY,),
+    KeyRequest.OLDEST: 1,
     KeyRequest.MEMBER_COUNT: 1204,
     KeyRequest.PAST_COUNT: 1505,
     KeyRequest.DELETES: results.PastDeletes(
-        deletes=(results.PastDelete(before=34, last=35, keys=301),)
+        deletes=(results.PastDelete(before=34, last=35, keys=301, sample=(KEY,)),)
     ),
     KeyRequest.SEARCH: results.SearchPage(
         revision=REVISION,

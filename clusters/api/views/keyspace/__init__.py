@@ -2,7 +2,14 @@
 
 from django.urls import URLPattern, path
 
-from clusters.api.views.keyspace import listing, permission, transfer, values, watch
+from clusters.api.views.keyspace import (
+    listing,
+    permission,
+    transfer,
+    undo,
+    values,
+    watch,
+)
 
 
 def routes() -> list[URLPattern]:
@@ -11,6 +18,8 @@ def routes() -> list[URLPattern]:
         for rest, name, view in (
             ("", "keys", listing.Keys),
             ("count/", "key_count", listing.KeyCount),
+            ("deletes/", "key_deletes", undo.Deletes),
+            ("undo-delete/", "undo_delete", undo.UndoDelete),
             ("search/", "key_search", listing.Search),
             ("export/", "key_export", transfer.Export),
             ("import/", "key_import", transfer.Import),

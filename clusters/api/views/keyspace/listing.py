@@ -13,7 +13,9 @@ from clusters.api.base import parse_query
 from clusters.api.requests import keyspace as queries
 from clusters.api.requests.base import NoQuery
 from clusters.api.responses import keyspace as answers
+from clusters.api.responses.undo_delete import KeyDeleteAnswer
 from clusters.api.views.keyspace.base import KeysApiView, next_url, respond
+from clusters.api.views.keyspace.undo import respond_deleted
 from clusters.core.keyspace.lease_query import LeaseQuery
 from clusters.core.keyspace.parameters import KeySearch
 
@@ -37,14 +39,16 @@ class Keys(KeysApiView):
     @extend_schema(
         operation_id="delete_prefix",
         summary="Delete all keys with a prefix",
-        description="Count them first. If they have changed since, nothing is deleted.",
+        description="Count them first. If they have changed since, nothing is deleted, "
+        "unless you accept `prefix_changed`.",
         parameters=[queries.DeletePrefixQuery],
-        responses={200: answers.KeyWriteAnswer},
+        responses={200: KeyDeleteAnswer},
     )
     def delete(self, request: Request, name: str) -> Response:
         query = parse_query(request, queries.DeletePrefixQuery)
-        result = delete_prefix(self.get_actor(), name, **query)
-        return respond(answers.KeyWriteAnswer, result)
+        accept = query.pop("accept").split(",")
+        result = delete_prefix(self.get_actor(), name, accept=accept, **query)
+        return respond_deleted(name, query["prefix"], result)
 
 
 class Search(KeysApiView):

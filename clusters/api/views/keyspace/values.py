@@ -8,6 +8,7 @@ from clusters.actions.keyspace import values, writes
 from clusters.api.base import parse_query
 from clusters.api.requests import keyspace as queries
 from clusters.api.responses import keyspace as answers
+from clusters.api.responses.undo_delete import KeyDeleteAnswer
 from clusters.api.value_parser import ValueParser
 from clusters.api.views.keyspace.base import (
     FORBIDDEN,
@@ -16,6 +17,7 @@ from clusters.api.views.keyspace.base import (
     next_url,
     respond,
 )
+from clusters.api.views.keyspace.undo import respond_deleted
 from clusters.core.keyspace.formats import ValueFormat, format_value
 
 _COMPARES = "Answers 409 `key_changed` unless the key still has `mod_revision`."
@@ -68,12 +70,12 @@ class Value(KeysApiView):
         summary="Delete a key",
         description=_COMPARES,
         parameters=[queries.DeleteKeyQuery],
-        responses={200: answers.KeyWriteAnswer},
+        responses={200: KeyDeleteAnswer},
     )
     def delete(self, request: Request, name: str) -> Response:
         query = parse_query(request, queries.DeleteKeyQuery)
         result = writes.delete_key(self.get_actor(), name, **query)
-        return respond(answers.KeyWriteAnswer, result)
+        return respond_deleted(name, query["key"], result)
 
 
 class History(KeysApiView):
