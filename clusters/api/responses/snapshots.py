@@ -10,6 +10,7 @@ from clusters.api.responses.base import (
 )
 from clusters.api.responses.derived import derived_from, described
 from clusters.api.responses.plans import PlannedStepAnswer
+from clusters.api.responses.snapshot_keys import KeyRestorePreviewAnswer
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.queries.backups.destinations import DestinationRow
 from clusters.queries.backups.point_in_time import PointInTimePreview
@@ -175,6 +176,10 @@ class RewindPreviewAnswer(Answer):
         "Writes in this many seconds before that time may be missing."
     )
     source = described("The snapshot to rewind. Empty: a new one is taken first.")
+    compared = KeyRestorePreviewAnswer(
+        required=False,
+        help_text="For keys: those that would change, or null if unknown.",
+    )
     reachability = CharField(required=False, help_text=_REACHABILITY)
     errors = dry_run_errors(required=False)
 

@@ -1,11 +1,13 @@
 """The API view that restores the newest data, a time or a revision of a cluster."""
 
+from collections.abc import Sequence
 from dataclasses import asdict
 
 from drf_spectacular.utils import OpenApiResponse, extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from clusters.actions.backups.past_keys import advising_earlier_data, preview_past_keys
 from clusters.actions.backups.point_in_time import preview_point_in_time
 from clusters.actions.backups.point_in_time_restore import (
     restore_point_as_new,
@@ -16,11 +18,13 @@ from clusters.actions.backups.restore_dry_run import (
     count_selected_keys,
     preview_point_in_place,
 )
+from clusters.actions.submission import Actor
 from clusters.api.base import parse_query
 from clusters.api.errors import group_by_field
 from clusters.api.requests.members import DryRunQuery
 from clusters.api.requests.point_in_time import PastRestoreBody
 from clusters.api.responses.base import serialize
+from clusters.api.responses.snapshot_keys import KeyRestorePreviewAnswer
 from clusters.api.responses.snapshots import RewindPreviewAnswer
 from clusters.api.views.changes import (
     ACCEPTED,
@@ -29,8 +33,10 @@ from clusters.api.views.changes import (
     accepted_response,
     idempotency_key,
 )
+from clusters.core.backups.key_restore import KeySelection
 from clusters.queries.backups.dry_runs import restore_notes
 from clusters.queries.backups.point_in_time_checks import (
+    Moment,
     check_as_new,
     check_keys,
 )
@@ -60,13 +66,12 @@ class PointInTimeRestore(ClusterApiView):
         moment, selection = body.to_moment(), body.find_selection()
         new = {"hosts": params["hosts"], "settings": body.new_cluster_settings()}
         accept = params["accept"]
+        if is_dry_run and selection:
+            return _preview_keys(actor, name, moment, selection, accept)
         if is_dry_run:
             preview = preview_point_in_time(actor, name, **asdict(moment))
             notes: dict[str, object] = {}
-            if selection:
-                check_keys(name, moment, preview, selection, accept)
-                preview = count_selected_keys(actor, name, preview, selection)
-            elif not params["in_place"]:
+            if not params["in_place"]:
                 found = check_as_new(
                     name, preview, params["name"], accept=accept, **new
                 )
@@ -94,3 +99,22 @@ class PointInTimeRestore(ClusterApiView):
                 actor, name, moment, params["name"], accept=accept, **new
             )
         return accepted_response(operation)
+
+
+def _preview_keys(
+    actor: Actor,
+    name: str,
+    moment: Moment,
+    selection: KeySelection,
+    accept: Sequence[str],
+) -> Response:
+    """A viewer gets only numbers, since a comparison reads values."""
+    with advising_earlier_data(name, selection):
+        preview = preview_point_in_time(actor, name, **asdict(moment))
+    check_keys(name, moment, preview, selection, accept)
+    subjects = actor, name, preview, selection
+    compared = None if actor.is_viewer else preview_past_keys(*subjects, accept)
+    answer = serialize(RewindPreviewAnswer, count_selected_keys(*subjects, compared))
+    listed = compared and asdict(compared) | {"errors": {}}
+    answer["compared"] = listed and serialize(KeyRestorePreviewAnswer, listed)
+    return Response(answer)

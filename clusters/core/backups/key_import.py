@@ -14,6 +14,8 @@ from clusters.core.backups.key_restore import (
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.keyspace.encoding import key_from_text, key_to_text
 from clusters.core.keyspace.import_formats import FileFormat
+from clusters.core.keyspace.revisions import Revisions
+from clusters.core.keyspace.undo import DELETED_AT
 from clusters.core.text import Text, say, say_count
 
 MAX_FILE_BYTES = 256 * 1024**2
@@ -139,10 +141,12 @@ class ImportPreview:
         return _FORMAT_NAMES[FileFormat(self.format)]
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
 class ImportProgress(RestoreProgress):
-    """The outcomes of an import, and those of the old keys of a rename."""
+    """The outcomes of an import, and the revisions at which a rename deleted keys."""
 
-    __slots__ = ()
+    deleted_at: Revisions = field(default_factory=Revisions)
+
     totals = (
         KeyOutcome.RESTORED,
         KeyOutcome.SOURCE_DELETED,
@@ -154,6 +158,15 @@ class ImportProgress(RestoreProgress):
         KeyOutcome.SOURCE_MISSING: say("its old key was deleted meanwhile"),
         KeyOutcome.SOURCE_CHANGED: say("not deleted, because its copy is not the same"),
     }
+
+    def as_json(self) -> dict[str, int | str]:
+        deleted = {DELETED_AT: str(self.deleted_at)} if self.deleted_at else {}
+        return super().as_json() | deleted
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
+        deleted_at = Revisions.parse(stored.get(DELETED_AT, ""))
+        return replace(super().from_json(stored), deleted_at=deleted_at)
 
     def describe_totals(self) -> Iterator[Text]:
         written, deleted, remaining, permanent = (self.counts[x] for x in self.totals)

@@ -16,9 +16,11 @@ from django.db.models.functions import Now
 from clusters.core import epochs
 from clusters.core.backups.clone import describe_clone
 from clusters.core.backups.key_import import summarize_import
+from clusters.core.backups.key_restore import KeyOutcome
 from clusters.core.external.maintenance import describe_result
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.hosts.failure_domains import find_crowded_domain
+from clusters.core.keyspace.undo import advise_rename_undo
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import TRY_AGAIN
 from clusters.core.operations.transitions import (
@@ -349,7 +351,12 @@ def _summarize_import(row: Operation) -> dict[str, Any]:
     if row.kind != OperationKind.IMPORT_KEYS:
         return {}
     counts = row.steps.values_list("result", flat=True).first()
-    return summarize_import(row.request, counts or {})
+    summary = summarize_import(row.request, counts or {})
+    if (counts or {}).get(KeyOutcome.SOURCE_DELETED):
+        undo = advise_rename_undo(row.cluster_name, str(row.pk))
+        advice = join_sentences(Text.from_json(summary.get("advice")), undo)
+        summary["advice"] = advice.as_json()
+    return summary
 
 
 def _advise_spread(row: Operation) -> Text:

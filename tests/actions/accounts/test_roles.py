@@ -55,6 +55,7 @@ MODULE_ACTIONS = {
         "restore_point_as_new",
         "restore_point_keys",
     ),
+    "backups.undo_delete": ("preview_delete_undo", "undo_delete"),
     "backups.drill": ("start_drill",),
     "backups.drill_schedule": ("set_drill_schedule",),
     "backups.point_in_time": ("take_point_in_time_snapshot", "preview_point_in_time"),
@@ -124,8 +125,10 @@ HELPERS = {
     *("preview_listed_recovery", "read_in_place", "read_point_in_place"),
     *("check_source", "count_source_keys", "preview_clone"),
     # These only read, and check the role.
-    "list_returning_keys",
-    *("count_keys_now", "count_selected_keys", "find_last_delete", "list_past_deletes"),
+    *("can_undo_delete", "preview_past_keys"),
+    # Types, and the wording of an error
+    *("DeleteUndoPreview", "KeyRestorePreview", "UndoRequest", "advising_earlier_data"),
+    *("count_keys_now", "count_selected_keys", "find_deletes", "list_past_deletes"),
     *("preview_point_in_place", "preview_undo", "read_undo", "read_unknown_auth"),
     "read_client_example",
     *("after_downloads", "await_first_listings"),  # these only wait

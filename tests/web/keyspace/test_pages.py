@@ -260,7 +260,7 @@ def test_deletes_remove_only_what_was_shown(visitor, etcd):
     assert names(page) == ["ab"]
     restore, _history = page.root.id("undo-delete").all("a")
     before = etcd.get_response("/ab").header.revision - 1
-    assert restore["href"].endswith(f"/restore/?what=keys&prefix=/a/&revision={before}")
+    assert restore["href"].endswith(f"/?what=keys&prefix=/a/&delete={before + 1}")
 
     chooser = follow(visitor, page.root.id("key-menu"), "Restore keys…")
     assert (chooser.status, chooser.root.id("id_prefix")["value"]) == (200, "/")
