@@ -289,6 +289,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "file_ambiguous": _("the file is read as described"),
     "binary_keys": _("the keys are binary"),
     "separator_differs": _("the keys get such names"),
+    "export_empty": _("the file is replaced by an empty export"),
     "prefix_kept": _("the keys keep their names"),
     "leased_targets": _("these keys are overwritten, and expire with their leases"),
     "keys_overwritten": _("existing keys lose their values"),
