@@ -46,3 +46,11 @@ def test_inactive_user_cannot_accept_an_engine(docker, ann):
     with pytest.raises(PanelError):
         actions.accept_engine(actions.Actor(user=ann, via=Via.REST), "docker")
     assert Host.objects.get().engine_id == "one"
+
+
+def test_an_unreachable_engine_keeps_the_release_that_opens_loopback_ports(db):
+    host = builders.host_row(engine="Docker Engine 20.10.24, API 1.41")
+
+    kept = host_check._with_last_address(host, builders.facts(usable=False))
+
+    assert kept.leaks_loopback_ports
