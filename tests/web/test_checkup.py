@@ -62,7 +62,9 @@ def run(*arguments):
         ("28.0.0", {"no_authentication": "info"}),
     ],
 )
-def test_plain_loopback_is_a_warning_before_docker_28(api, engine, expected):
+def test_plain_loopback_is_a_warning_before_docker_28(
+    api, admin_client, engine, expected
+):
     host = builders.host_row(engine=f"Docker Engine {engine}, API 1.47")
     row = builders.cluster_row("shop", host=host)
     builders.record_observations(row)
@@ -73,6 +75,8 @@ def test_plain_loopback_is_a_warning_before_docker_28(api, engine, expected):
     exposure = {code: found[code] for code in found.keys() & {"no_tls", *expected}}
     assert {code: item["severity"] for code, item in exposure.items()} == expected
     assert ("older than 28 on docker" in str(exposure)) == ("no_tls" in expected)
+    heading = "may be open to its" if "no_tls" in expected else "same machine and"
+    assert heading in admin_client.get(PAGE).text
 
 
 def test_rest_lists_items_with_their_fixes_and_what_was_not_checked(cluster, api):

@@ -8,6 +8,7 @@ from clusters.core.clients.locations import (
     LocationAccess,
     access_by_location,
     describe_access,
+    describe_old_engines,
     widest_location,
 )
 from clusters.core.etcd.access import Endpoint
@@ -50,6 +51,7 @@ class ClientLocations:
     remote: LocationView
     widest: str
     summary: str
+    leaks_loopback_ports: bool
 
     def get(self, location: ClientLocation | str) -> LocationView:
         view: LocationView = getattr(self, ClientLocation(location).value)
@@ -95,6 +97,7 @@ def client_locations(
         **{key.value: _view(one) for key, one in access.items()},
         widest=widest_location(spec).value,
         summary=translate(describe_access(spec, machines)),
+        leaks_loopback_ports=bool(describe_old_engines(spec, machines)),
     )
 
 
