@@ -171,6 +171,10 @@ class ClientLocationsAnswer(Answer):
     remote = ClientLocationAnswer(help_text="On another machine.")
     widest = described("The farthest location that the bind address is meant for.")
     summary = described("Where clients can reach the cluster, as a sentence.")
+    leaks_loopback_ports = described(
+        "Other machines on the same network segment may reach the ports on 127.0.0.1, "
+        "because Docker Engine is older than 28."
+    )
 
 
 @derived_from(ContainerAccess)
