@@ -33,7 +33,7 @@ from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
 from clusters.queries import maintenance
 from clusters.queries.advisory import report_advisory
 from clusters.queries.members.change_requests import ChangeRequest
-from clusters.queries.rollouts.waiting import rollout_notes
+from clusters.queries.waiting_rollouts import rollout_notes
 
 log = logging.getLogger(__name__)
 

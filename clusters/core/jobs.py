@@ -72,7 +72,7 @@ _TABLE = (
         "revocation-restarts",
         MONITOR,
         2,
-        "clusters.actions.tls.revocation_restarts:start_revocation_restarts",
+        "clusters.actions.members.revocation_restarts:start_revocation_restarts",
         hung_after=_MANY_CALLS,
         in_reconcile=SAME,
     ),

@@ -15,7 +15,7 @@ from clusters.models.clusters.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import FAILED_STATES, FOLLOWS_WRITES
 from clusters.models.snapshot import IS_BACKUP, of_last_cluster
 from clusters.queries.advisory import report_advisory
-from clusters.queries.backups.unlisted import describe_unlisted
+from clusters.queries.unlisted_destinations import describe_unlisted
 
 ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
 AFTER_RESET = "snapshot_after_reset"

@@ -21,7 +21,6 @@ from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.reconfiguration.upgrades import default_upgrade_target
 from clusters.queries.accounts import ROLES
 from clusters.queries.alerts.listing import AlertCounts, alert_counts
-from clusters.queries.backups.unlisted import describe_unlisted
 from clusters.queries.compose.import_preview import ImportLine
 from clusters.queries.exports import Export
 from clusters.queries.health.summaries import HealthSummaryView
@@ -35,6 +34,7 @@ from clusters.queries.provisioning.previews import PlannedStep
 from clusters.queries.step_titles import format_step
 from clusters.queries.takeover import takeover_notice
 from clusters.queries.texts import translate
+from clusters.queries.unlisted_destinations import describe_unlisted
 from clusters.web import labels
 from clusters.web.accounts.preferences import THEMES, get_theme
 from clusters.web.audit.pages import cluster_card

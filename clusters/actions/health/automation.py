@@ -17,7 +17,7 @@ from clusters.core.maintenance import MAX_FREE_SPACE_DAYS, MAX_REPLACE_AFTER_MIN
 from clusters.core.text import say
 from clusters.models import Cluster
 from clusters.queries.advisory import report_advisory
-from clusters.queries.rollouts.waiting import rollout_notes
+from clusters.queries.waiting_rollouts import rollout_notes
 
 
 def set_repair_paused(

@@ -24,7 +24,7 @@ from clusters.models import Cluster, Installation, Member
 from clusters.models.auth import known_clients
 from clusters.queries.backups.destinations import clusters_without_key_copy
 from clusters.queries.exports import Export, export_cluster
-from clusters.queries.rollouts.waiting import rollout_notes
+from clusters.queries.waiting_rollouts import rollout_notes
 
 
 def preview_delete_problems(actor: Actor, name: str) -> list[Problem]:

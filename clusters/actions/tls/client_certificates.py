@@ -31,6 +31,7 @@ from clusters.models.tls.authorities import signing_pair
 from clusters.queries.advisory import report_advisory
 from clusters.queries.authentication import is_auth_enabled, last_known_auth
 from clusters.queries.health.superseded import find_revocation_warning
+from clusters.queries.members.revocation_restart import explain_no_restart
 from clusters.queries.tls.certificate_access import find_certificate_warnings
 from clusters.queries.tls.client_certificates import (
     IssuedCertificate,
@@ -39,7 +40,6 @@ from clusters.queries.tls.client_certificates import (
     find_certificate,
     tls_not_enabled_error,
 )
-from clusters.queries.tls.revocation import explain_no_restart
 
 if TYPE_CHECKING:
     from clusters.pki.certificates import KeyPair

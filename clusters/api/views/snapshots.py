@@ -78,7 +78,7 @@ from clusters.queries.backups.dry_runs import (
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.restore_preview import preview_restore
 from clusters.queries.backups.restore_window import restore_window
-from clusters.queries.backups.unlisted import unlisted_notes
+from clusters.queries.unlisted_destinations import unlisted_notes
 
 _CHUNK_BYTES = 1 << 18
 _PAGE = page_serializer(SnapshotAnswer)

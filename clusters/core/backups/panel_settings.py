@@ -14,8 +14,16 @@ from clusters.core.maintenance import (
     Window,
     parse_window,
 )
-from clusters.core.rollouts.fields import SCHEDULE_NUMBERS
 from clusters.core.text import Text, join_sentences, say
+
+SCHEDULE_NUMBERS = (
+    "hours",
+    "hourly",
+    "daily",
+    "weekly",
+    "window_hours",
+    "upload_seconds",
+)
 
 # The key in a manifest, and in the request of the operation that removed the cluster
 PANEL_SETTINGS = "panel_settings"

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
+from clusters.core.backups.panel_settings import SCHEDULE_NUMBERS
 from clusters.core.etcd.options import ALL_OPTIONS
 from clusters.core.provisioning.fields import (
     CLUSTER_FIELDS,
@@ -21,14 +22,6 @@ FIELDS = {
     for name, row in CLUSTER_FIELDS.items()
     if name != "accept" and row.kind not in PEM_KINDS
 }
-SCHEDULE_NUMBERS = (
-    "hours",
-    "hourly",
-    "daily",
-    "weekly",
-    "window_hours",
-    "upload_seconds",
-)
 SCHEDULE_FIELDS = (*SCHEDULE_NUMBERS, "continuous")
 THRESHOLDS, WINDOW = "defragment_thresholds", "maintenance_window"
 PROTECTED = "protected"

@@ -11,9 +11,9 @@ from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.certificates import certificate_table, pending_lines
+from clusters.queries.members.revocation_restart import describe_connections
 from clusters.queries.texts import translate
 from clusters.queries.tls.client_certificates import certificate_list
-from clusters.queries.tls.revocation import describe_connections
 
 
 class Command(PanelCommand):

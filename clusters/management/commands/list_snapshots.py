@@ -13,7 +13,7 @@ from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand, add_limit, validate_limit
 from clusters.management.snapshots import snapshot_table
 from clusters.queries.advisory import report_advisory
-from clusters.queries.backups.unlisted import unlisted_notes
+from clusters.queries.unlisted_destinations import unlisted_notes
 
 
 class Command(PanelCommand):

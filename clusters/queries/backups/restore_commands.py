@@ -35,7 +35,7 @@ from clusters.models.backups.history import load_history
 from clusters.queries.backups.restore_validation import unusable_problems
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.cluster_rows import observed_facts
-from clusters.queries.external.details import external_view
+from clusters.queries.external_details import external_view
 from clusters.queries.texts import translate
 
 

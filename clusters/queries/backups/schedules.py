@@ -21,8 +21,8 @@ from clusters.models.change_log import load_window
 from clusters.models.snapshot import find_lost_keys
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_rows
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.rollouts.waiting import rollout_notes
 from clusters.queries.texts import translate
+from clusters.queries.waiting_rollouts import rollout_notes
 
 MAX_INTERVAL_HOURS = 720
 MAX_RETAINED = 1000

@@ -91,8 +91,8 @@ from clusters.queries.members.validation import (
 from clusters.queries.members.wal_replay import build_replay_request
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
 from clusters.queries.provisioning.supplied_ca import added_name_problems
-from clusters.queries.rollouts.waiting import rollout_notes
 from clusters.queries.tls.delivery import unknown_ca_warnings
+from clusters.queries.waiting_rollouts import rollout_notes
 
 _EMPTY_REQUEST: Mapping[str, Any] = {"members": (), "strangers": (), "again": ()}
 _NOT_IN_FINGERPRINT = {"wait_for_clients", "absent", "checks_member_lists"}

@@ -16,9 +16,9 @@ from clusters.models.secrets.credentials import LoginLostError
 from clusters.models.tls.key_backups import current_backups
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.provisioning.removals import preview_removal
-from clusters.queries.rollouts.waiting import rollout_notes
 from clusters.queries.texts import translate
 from clusters.queries.tls.expiry import certificate_expiry
+from clusters.queries.waiting_rollouts import rollout_notes
 
 # The consent to the hand-over itself.
 HAND_OVER = "hand_over"

@@ -68,8 +68,8 @@ from clusters.queries.rollouts.definitions import (
     find_unfinished,
     load_definitions,
 )
-from clusters.queries.rollouts.waiting import ROLLOUT_STOPS
 from clusters.queries.texts import translate
+from clusters.queries.waiting_rollouts import ROLLOUT_STOPS
 
 SHRINKS, NOBODY_MOVES = "shrinks", "nobody_moves"
 SHRINKING = say("Shrinking removes members, and the cluster survives fewer failures.")

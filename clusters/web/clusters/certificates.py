@@ -29,6 +29,10 @@ from clusters.queries.clusters.client_bundle import client_bundle
 from clusters.queries.clusters.credential_examples import certificate_examples
 from clusters.queries.clusters.detail import cluster_page
 from clusters.queries.health.superseded import find_revocation_warning
+from clusters.queries.members.revocation_restart import (
+    describe_connections,
+    explain_no_restart,
+)
 from clusters.queries.message_times import marking_times
 from clusters.queries.texts import translate
 from clusters.queries.tls.certificate_access import find_certificate_warnings
@@ -41,7 +45,6 @@ from clusters.queries.tls.client_certificates import (
     require_tls,
 )
 from clusters.queries.tls.delivery import pending_members
-from clusters.queries.tls.revocation import describe_connections, explain_no_restart
 from clusters.web.managed_only import managed_only
 from clusters.web.refusals import flash_advisory, refusal_context, warnings_context
 from clusters.web.responses import (

@@ -8,14 +8,14 @@ from django.utils import timezone
 
 from clusters import actions
 from clusters.actions.automatic_maintenance import WindowRequest, set_window
-from clusters.actions.tls.client_certificates import (
-    issue_certificate,
-    revoke_certificate,
-)
-from clusters.actions.tls.revocation_restarts import (
+from clusters.actions.members.revocation_restarts import (
     MAX_DELAY,
     QUIET_PERIOD,
     start_revocation_restarts,
+)
+from clusters.actions.tls.client_certificates import (
+    issue_certificate,
+    revoke_certificate,
 )
 from clusters.core.errors import ConflictError
 from clusters.engine.health import full_check

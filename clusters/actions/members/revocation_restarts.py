@@ -23,8 +23,8 @@ from clusters.models.event import LogLine
 from clusters.models.guards.panel_state import may_make_changes
 from clusters.models.operation import Via
 from clusters.models.tls.revocations import still_connected
+from clusters.queries.members.revocation_restart import RESTART, find_restart_obstacle
 from clusters.queries.tls.delivery import pending_members
-from clusters.queries.tls.revocation import RESTART, find_restart_obstacle
 
 log = logging.getLogger(__name__)
 
