@@ -122,7 +122,8 @@ class ApiTokenAdmin(AuditedDeletionAdmin):
                 line = gettext("the password link of %(name)s")
                 also[f"/{name}"] = line % {"name": name}
         if lines := sorted(line for key, line in also.items() if key not in chosen):
-            deleted += [gettext("These were made with it, and end too:"), lines]
+            heading = gettext("These were made with it, and end too:")
+            return [*deleted, heading, lines], counts, perms_needed, protected
         return deleted, counts, perms_needed, protected
 
     def delete_model(self, request: HttpRequest, obj: ApiToken) -> None:

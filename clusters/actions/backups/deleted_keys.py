@@ -4,8 +4,10 @@ import math
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from itertools import islice
 
+from clusters.actions.backups.downloads import after_downloads
 from clusters.actions.key_requests import find_authorized, request_briefly
 from clusters.actions.submission import AccessLevel, Actor
 from clusters.core.errors import ConflictError
@@ -129,8 +131,9 @@ def _search(cluster: Cluster, prefix: bytes, **wanted: object) -> PastDeletes:
 def _list_recorded(cluster: Cluster, prefix: bytes) -> tuple[list[Change], bool]:
     """Return the log's last deletes, newest first, and whether it may have more."""
     wanted = ChangeFilter(prefix=prefix, only_deletes=True, limit=1)
+    read = partial(list_changes, str(cluster.pk))
     try:
-        changes, cursor = list_changes(str(cluster.pk), wanted)
+        changes, cursor = after_downloads(partial(read, wanted))
     except ConflictError:  # files that are elsewhere or damaged
         return [], True
     if not changes:
@@ -139,7 +142,7 @@ def _list_recorded(cluster: Cluster, prefix: bytes) -> tuple[list[Change], bool]
         more = replace(
             wanted, cursor=cursor, limit=_LOOP_DELETES, seconds=_LOOP_SECONDS
         )
-        earlier, cursor = list_changes(str(cluster.pk), more)
+        earlier, cursor = after_downloads(partial(read, more))
         changes += earlier
     return _select_own(cluster, changes), bool(cursor)
 

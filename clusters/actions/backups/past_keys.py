@@ -113,13 +113,13 @@ def preview_past_keys(
         stored,
         is_live=point_in_time.is_live,
     )
+    if source is None:
+        return None
     try:
-        found = source and compare_past(
-            cluster, source, selection, seconds=_OPTIONAL_SECONDS
-        )
+        found = compare_past(cluster, source, selection, seconds=_OPTIONAL_SECONDS)
     except PanelError:
         return None
-    return found and summarize_comparison(found, selection, accept)
+    return summarize_comparison(found, selection, accept)
 
 
 def locate_revision(

@@ -115,6 +115,7 @@ def _preview_keys(
     subjects = actor, name, preview, selection
     compared = None if actor.is_viewer else preview_past_keys(*subjects, accept)
     answer = serialize(RewindPreviewAnswer, count_selected_keys(*subjects, compared))
-    listed = compared and asdict(compared) | {"errors": {}}
-    answer["compared"] = listed and serialize(KeyRestorePreviewAnswer, listed)
+    answer["compared"] = compared and serialize(
+        KeyRestorePreviewAnswer, asdict(compared) | {"errors": {}}
+    )
     return Response(answer)

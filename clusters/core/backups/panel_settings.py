@@ -164,4 +164,6 @@ def _read_window(stored: object, zones: Collection[str]) -> Window | None:
                     time_zone=zone,
                     zones=zones,
                 )
+        case _:
+            pass
     return None

@@ -198,15 +198,16 @@ class Command(RestoreCommand):
             return ExitCode.DONE
         if wanted.deletes.strip() == LAST and (last := found.found.last):
             wanted = replace(wanted, deletes=last.id)  # another delete may follow
-        compared = {
-            "revision": found.keys.revision,
-            "cluster_id": found.keys.cluster_id,
-        }
         operation = with_accepted_warnings(
             self,
             args,
             lambda codes: undo_delete(
-                self.actor, name, wanted, accept=codes, **compared
+                self.actor,
+                name,
+                wanted,
+                accept=codes,
+                revision=found.keys.revision,
+                cluster_id=found.keys.cluster_id,
             ),
             _("Do it anyway? [y/N] "),
         )
@@ -307,8 +308,8 @@ class Command(RestoreCommand):
         for line in key_table(preview.keys):
             self.print_line(line)
         skipped = preview.lease_expired + preview.left_alone
-        if more := preview.restored + skipped - len(preview.keys):
-            self.print_line(_("Not listed: %s") % more)
+        if unlisted := preview.restored + skipped - len(preview.keys):
+            self.print_line(_("Not listed: %s") % unlisted)
         self.print_line(_("Keys to restore: %s") % preview.restored)
         if preview.lease_expired and args.without_lease:
             template = _(

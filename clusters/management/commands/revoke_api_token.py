@@ -13,6 +13,8 @@ from clusters.actions.accounts.api_tokens import preview_revocation
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.models.accounts.lineage import ReplacedToken
+from clusters.queries.account_details import TokenDetails
 from clusters.queries.revocations import describe_descendants
 from clusters.queries.texts import translate
 
@@ -54,7 +56,7 @@ class Command(PanelCommand):
         try:
             return preview_revocation(self.actor, reference).key
         except NotFoundError as error:
-            tokens = (
+            tokens: tuple[TokenDetails | ReplacedToken, ...] = (
                 *token_listing.list_api_tokens(self.actor),
                 *token_listing.list_replaced_tokens(self.actor),
             )

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from datetime import datetime
+from uuid import UUID
 
 from django.db import transaction
 from django.db.models import Q, QuerySet
@@ -9,7 +10,7 @@ from django.db.models import Q, QuerySet
 from clusters.core.plan import StepKind
 from clusters.core.tls.revocation import RESTART_FOR, Connections
 from clusters.models.certificate import ClientCertificate
-from clusters.models.cluster import Cluster
+from clusters.models.cluster import Cluster, Member
 from clusters.models.operation import Operation, OperationKind
 from clusters.models.step import StepRecord, StepState
 from clusters.models.tls_delivery import TlsDelivery
@@ -53,7 +54,7 @@ def merge_revocations(
     return True
 
 
-def still_connected(cluster_id: object) -> QuerySet[ClientCertificate]:
+def still_connected(cluster_id: UUID | None) -> QuerySet[ClientCertificate]:
     """Select the revoked certificates that may still have open connections."""
     return ClientCertificate.objects.filter(
         authority__cluster=cluster_id,
@@ -88,6 +89,6 @@ def _stopped_every_member(operation: Operation) -> bool:
         kind__in=(StepKind.STOP_MEMBER, StepKind.REMOVE_MEMBER),
         state=StepState.SUCCEEDED,
     )
-    running = Cluster.objects.filter(pk=operation.cluster_id, members__stopped_at=None)
-    names = running.values_list("members__name", flat=True)
+    running = Member.objects.filter(cluster=operation.cluster_id, stopped_at=None)
+    names = running.values_list("name", flat=True)
     return set(names) <= set(steps.values_list("target", flat=True))

@@ -118,9 +118,12 @@ def join_renames(
             keys, sample = later.keys + delete.keys, (*delete.sample, *later.sample)
             joined[rename.id] = replace(later, keys=keys, sample=sample)
         else:
-            timed = {"at": rename.at, "is_timed": True} if rename.at else {}
             joined[rename.id] = replace(
-                delete, revisions=rename.revisions, rename=rename.id, **timed
+                delete,
+                revisions=rename.revisions,
+                rename=rename.id,
+                at=rename.at or delete.at,
+                is_timed=bool(rename.at) or delete.is_timed,
             )
     for rename in renames:  # the search may not have reached its first transactions
         if rename.id in joined and key_from_text(rename.prefix).startswith(prefix):

@@ -77,7 +77,7 @@ def revoke_token(request: HttpRequest, key: str) -> HttpResponse:
     return redirect("account")
 
 
-class _LinkForm(SetPasswordForm):  # type: ignore[type-arg]  # generic only in the stubs
+class _LinkForm(SetPasswordForm):
     """Saves only the password: an admin may disable the user while it is hashed."""
 
     def save(self, commit: bool = True) -> User:  # noqa: FBT001, FBT002 (Django's signature)

@@ -1,5 +1,6 @@
 """The timeline of a cluster's change log, and the page that lists its changes."""
 
+from functools import partial
 from typing import Any
 
 from django.http import HttpRequest, HttpResponse
@@ -11,6 +12,7 @@ from django.views.decorators.http import require_safe
 
 from clusters import queries
 from clusters.actions.backups.deleted_keys import list_past_deletes
+from clusters.actions.backups.downloads import after_downloads
 from clusters.actions.key_requests import find_authorized
 from clusters.actions.submission import AccessLevel
 from clusters.core.backups.change_log import GapReason
@@ -121,7 +123,8 @@ def changes(request: HttpRequest, name: str) -> HttpResponse:
             until=until or float("inf"),
             cursor=data.get("cursor", ""),
         )
-        context["changes"], context["next"] = list_changes(str(cluster.pk), wanted)
+        read = partial(list_changes, str(cluster.pk), wanted)
+        context["changes"], context["next"] = after_downloads(read)
         if not context["window"].ranges:
             actor, prefix = get_actor(request), data.get("prefix", "")
             context["past"] = list_past_deletes(

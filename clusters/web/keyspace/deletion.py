@@ -112,8 +112,9 @@ def delete_selected(request: HttpRequest, name: str) -> HttpResponse:
         if "confirm" in request.POST:
             done = writes.delete_selected(get_actor(request), name, keys)
             _report_deleted(request, done)
-            undo = {"deleted": shared, "before": done.revision - 1, "selected": 1}
-            return redirect(prefix_url(name, prefix, **undo))
+            before = done.revision - 1
+            url = prefix_url(name, prefix, deleted=shared, before=before, selected=1)
+            return redirect(url)
     except (ConflictError, SpecError) as error:
         return render_form(request, name, "keys/delete_selected.html", context, error)
     context |= {"selected": list(keys.items()), "snapshot": _latest_snapshot(name)}
