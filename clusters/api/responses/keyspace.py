@@ -153,7 +153,7 @@ class KeyImportPreviewAnswer(Answer):
 class PrefixCountAnswer(Answer):
     """The keys with a prefix."""
 
-    keys = described("The first 10.")
+    keys = described("The first 100.")
 
 
 class _KeyVersion(Answer):

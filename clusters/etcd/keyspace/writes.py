@@ -19,7 +19,7 @@ from clusters.etcd.compat import etcdrpc
 from clusters.etcd.keyspace.past_values import iter_keys_at, iter_removed
 from clusters.etcd.keyspace.session import KeySession
 
-_SAMPLE_KEYS = 10
+_SAMPLE_KEYS = 100
 
 
 def put_key(
