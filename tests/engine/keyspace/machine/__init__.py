@@ -1,0 +1,1 @@
+"""Random changes of keys through the pages, compared with an independent model."""
