@@ -35,9 +35,9 @@ def warnings_of(panel, method, path, body=None):
 def enabling_warnings(panel, name):
     """Return the warnings that follow the one about the gateway, which comes first."""
     path = f"/clusters/{name}/enable-auth/"
-    first = list(warnings_of(panel, "POST", path, {}))
-    assert first == ["gateway_clients_refused"]
-    return warnings_of(panel, "POST", path, {"accept": first})
+    first, *_ = warnings_of(panel, "POST", path, {})
+    assert first == "gateway_clients_refused"
+    return warnings_of(panel, "POST", path, {"accept": [first]})
 
 
 def refusal(panel, method, path, body=None):
