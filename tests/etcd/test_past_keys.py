@@ -5,8 +5,9 @@ from types import SimpleNamespace
 import pytest
 
 from clusters.core.keyspace.results import PastDelete
+from clusters.core.keyspace.revisions import Revisions
 from clusters.etcd.compat import etcdrpc
-from clusters.etcd.keyspace import past_keys
+from clusters.etcd.keyspace import past_keys, past_values
 from tests.etcd import test_keyspace
 from tests.etcd.test_keyspace import call, connect, put
 
@@ -128,3 +129,25 @@ def test_slow_counts_take_longer_steps_and_keep_the_deadline(etcd, monkeypatch):
     clock.now, clock.each = 0.0, 0.5
     found = call(etcd, past_keys.find_deletes, b"/slow/", 1)
     assert (found.deletes, found.is_complete, clock.now) == ((), False, 2.5)
+
+
+@pytest.mark.parametrize("listed", [0, 20_000], ids=["watched", "listed"])
+def test_chosen_deletes_yield_their_keys_with_the_last_values(
+    etcd, monkeypatch, listed
+):
+    monkeypatch.setattr(past_values, "_MAX_LISTED_KEYS", listed)
+    if not listed:
+        monkeypatch.setattr(past_values, "iter_removed", None)
+    prefix = b"/chosen%d./" % listed
+    a, b, c = keys = [prefix + name for name in (b"a", b"b", b"c")]
+    put(etcd, dict.fromkeys(keys, b"old"))
+    with connect(etcd) as session:
+        first = write(session, request_delete_range={"key": a})
+        write(session, request_delete_range={"key": b})
+        write(session, request_put={"key": c, "value": b"new"})
+        last = write(session, request_delete_range={"key": c})
+    with connect(etcd) as session:
+        chosen = Revisions.parse(f"{first},{last}")
+        batches = past_values.iter_deleted(session, prefix, chosen)
+        found = [(kv.key, kv.value) for kvs in batches for kv in kvs]
+    assert found == [(a, b"old"), (c, b"new")]

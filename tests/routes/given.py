@@ -4,11 +4,14 @@ A preparation gets the URL parameters of tests/web/audit/objects.py, changes the
 objects, and may return other parameters.
 """
 
+from dataclasses import replace
+
 from allauth.mfa.totp.internal.auth import TOTP, generate_totp_secret
 from django.contrib.auth.models import User
 from django.utils import timezone
 
 from clusters.actions import authentication, credentials
+from clusters.actions.backups import past_keys
 from clusters.actions.discovery import tokens
 from clusters.actions.external import connect, connection, examination, migrated_source
 from clusters.actions.keyspace import export, imports, search, staging, writes
@@ -116,6 +119,9 @@ def answer_for_the_worker(monkeypatch):
     for module in (conflicts, late_writes, migrated_source):
         monkeypatch.setattr(module, "request_once", copy_every_late_write)
     monkeypatch.setattr(imports, "compare_source", lambda *_: (compared, [part]))
+    deleted = replace(compared, counts=KeyCounts(missing=1))
+    monkeypatch.setattr(past_keys, "request_once", lambda *_, **__: 1)
+    monkeypatch.setattr(past_keys, "compare_source", lambda *_: (deleted, []))
     monkeypatch.setattr(takeover, "survey_takeover", take_over)
 
 

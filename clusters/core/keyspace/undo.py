@@ -149,7 +149,7 @@ def describe_others(others: Sequence[DeleteView], *, has_more: bool) -> Iterator
             "{number} more key is missing, from other deletes: {deletes}.",
             "{number} more keys are missing, from other deletes: {deletes}.",
             number=number if is_exact else say("About {number}", number=number),
-            deletes=",".join(one.id for one in reversed(others)),
+            deletes=", ".join(one.id for one in reversed(others)),
         )
     if has_more:
         yield say("Keys of earlier deletes may be missing too.")

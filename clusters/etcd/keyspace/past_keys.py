@@ -35,7 +35,7 @@ _MAX_MERGED_KEYS = 20_000
 _FINE_GROWTH = 1.1
 # A drop's keys come from two lists or, if it is recent, from a watch.
 _MAX_LISTED_KEYS, _MAX_WATCHED_REVISIONS = 5_000, 10_000
-_MAX_LISTED_PAGES = 10
+_MIN_LISTED_PAGES = 10
 _LEASE_SAMPLES = 8
 # So many revisions are counted one by one, if that takes only this share of the time.
 _NEAR_REVISIONS, _NEAR_SHARE = 200, 0.2
@@ -257,7 +257,15 @@ class _Search:
             own = (one for one in events if one.revision == last)
             return [key_from_text(one.key) for one in own if one.type == "delete"]
         pages = iter_removed(session, prefix, before, last)
-        return list(chain.from_iterable(islice(pages, _MAX_LISTED_PAGES)))
+        gone = list(chain.from_iterable(islice(pages, _MIN_LISTED_PAGES)))
+        # An interrupted undo leaves the last keys missing, so a sample needs those too.
+        while time.monotonic() < self._deadline and len(gone) < self._deleted(
+            before, last
+        ):
+            if (page := next(pages, None)) is None:
+                break
+            gone += page
+        return gone
 
     def _find_start(self, last: int) -> int:
         """Return the revision before it, or before a loop that deleted key by key."""

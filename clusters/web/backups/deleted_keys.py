@@ -74,6 +74,8 @@ def deletes_context(request: HttpRequest, found: FoundDeletes) -> dict[str, Any]
         "chosen": ",".join(chosen),
         "typed": ",".join(one for one in chosen if one not in listed),
         "all": ",".join(dict.fromkeys((*chosen, *missing))),
+        # There is nothing to choose from, and the preview names the keys.
+        "is_plain": len(listed) == 1 and listed == set(chosen),
         "has_loop": any(one.is_loop for one in found.deletes),
         "has_more": found.has_more,
         "is_undone": bool(found.deletes) and not missing,

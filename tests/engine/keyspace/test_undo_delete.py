@@ -17,7 +17,7 @@ from clusters.core.backups.key_import import ImportOptions
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.errors import SpecError
 from clusters.engine.health import full_check
-from clusters.etcd.keyspace import past_values
+from clusters.etcd.keyspace import past_keys, past_values
 from clusters.models import Operation
 from tests.engine.change_log import change_logs
 from tests.engine.change_log.test_change_log import compact, current
@@ -133,7 +133,7 @@ def test_folders_that_were_deleted_in_turn_are_listed_and_chosen(keys, visitor):
     before = keys.values()
     a, b, c = (delete_folder(keys, f"{folder}/") for folder in "abc")
     url = f"{RESTORE}?what=keys&prefix={keys.prefix}"
-    others = f"4 more keys are missing, from other deletes: {a},{b}."
+    others = f"4 more keys are missing, from other deletes: {a}, {b}."
     assert others in visitor.get(url).root.id("other-deletes").text
 
     named, done = restore(keys, visitor, url)
@@ -186,6 +186,16 @@ def test_an_undone_delete_with_an_ended_lease_is_not_the_last(keys):
     with pytest.raises(SpecError) as refused:
         undo_delete(ACTOR, "prod", wanted(keys, "last"))
     assert refused.value.code == "no_such_delete"
+
+
+def test_a_large_delete_whose_first_keys_are_back_is_not_undone(keys, monkeypatch):
+    monkeypatch.setattr(past_keys, "_MIN_LISTED_PAGES", 1)
+    names = [f"{number:03}" for number in range(600)]
+    fill(keys, *names)
+    keys.delete_all()
+    fill(keys, *names[:300])
+    last = deleted_keys.find_deletes(ACTOR, "prod", keys.prefix).last
+    assert (last.keys, last.missing) == (600, pytest.approx(300, abs=5))
 
 
 def delete_in_batches(keys):

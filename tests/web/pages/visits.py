@@ -264,6 +264,7 @@ def backups(browser, values):
         "shop-eu/restore/?revision=21",
         "shop-eu/restore/?revision=21&what=keys&prefix=/app/",
         "shop-eu/restore/?when=newest&what=keys&prefix=/app/",
+        "shop-eu/restore/?what=keys&prefix=/app/",
         "restored-1/changes/",
         "reset-1/restore/",
         "restored-1/undo-restore/",
