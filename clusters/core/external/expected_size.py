@@ -69,7 +69,8 @@ class ExpectedSize:
             # An odd number of voters survives as many failures as one more would.
             return len(ids) > len(self.earlier) and is_one_less and len(ids) % 2 == 1
         newcomers = {*self.voters} - {*self.earlier}
-        return is_one_less or not newcomers.isdisjoint(ids)
+        # A lone newcomer is more likely the survivor of a lost quorum.
+        return is_one_less or (len(ids) > 1 and not newcomers.isdisjoint(ids))
 
 
 def _infer_size(found: ExternalCheckResult) -> int:

@@ -46,6 +46,7 @@ def alerts(monkeypatch):
         ("a ab b", "healthy 1/1"),
         ("a ab abc ab", "degraded 2/3"),
         ("a ab abc a", "degraded 1/3"),
+        ("a ab abc b", "degraded 1/3"),
     ],
 )
 def test_only_voters_that_were_not_replaced_are_missed(history, state):
