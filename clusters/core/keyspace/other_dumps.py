@@ -98,15 +98,17 @@ def read_v2_answer(members: JsonMembers, doubts: Doubts) -> Iterator[Entry]:
     answer = {name: value for _, name, value in members}
     if answer["action"] != "get":
         raise other_file_error(say("the answer of etcd's v2 API to a write or a watch"))
-    pending, folders, unlisted = [answer["node"]], 0, 0
+    pending, folders, unlisted = [(answer["node"], False)], 0, 0
     while pending:
-        node = dict(pending.pop())
+        fields, expires = pending.pop()
+        node = dict(fields)
+        expires |= "ttl" in node  # a directory's keys expire with it
         if node.get("dir"):
-            pending += node.get("nodes", ())
+            pending += ((child, expires) for child in node.get("nodes", ()))
             folders += 1
             unlisted += not node.get("nodes")
         else:
-            yield str.encode(node["key"]), str.encode(node["value"]), "ttl" in node
+            yield str.encode(node["key"]), str.encode(node["value"]), expires
     if unlisted and unlisted == folders - 1:
         why = say("No subdirectory lists its keys, as without recursive=true.")
         doubts.add(0, why, INCOMPLETE)

@@ -55,6 +55,8 @@ def test_a_dump_has_its_leases_and_binary_values():
     assert (found.value, bool(found.lease)) == (b"\xff", True)
     (found,) = open_file(v2(LEAF | {"ttl": 30}))
     assert found.lease
+    (found,) = open_file(v2({"key": "/app", "dir": True, "ttl": 30, "nodes": [LEAF]}))
+    assert found.lease
 
 
 def test_a_dump_is_recognized_although_it_is_long():
