@@ -161,7 +161,10 @@ def _preview(
     if selection.keys and not is_last:  # the user wants no others
         found = FoundDeletes(is_complete=True)
     found = found or find_deletes(actor, cluster.name, selection.prefix)
-    chosen = chosen or _choose_last(found)
+    chosen = chosen or found.choose_last(revision, changed=selection.includes_changed)
+    if 0 < revision < chosen.last:
+        text = say("A chosen delete is newer than the preview. Preview it again.")
+        raise field_error("revision", "comparison_outdated", text)
     source = after_downloads(
         partial(locate_deletes, cluster, selection, chosen, wanted.snapshot)
     )
@@ -187,18 +190,6 @@ def _preview(
             *describe_others(others, has_more=found.has_more and bool(others)),
         ),
     )
-
-
-def _choose_last(found: FoundDeletes) -> Revisions:
-    if found.last and found.is_complete:
-        return found.last.revisions
-    text = say("No delete under this prefix was found whose keys are still missing.")
-    if not found.is_complete:
-        text = say(
-            "The search for the last delete did not finish. Give its revision or a "
-            "longer prefix, or try again."
-        )
-    raise field_error("deletes", "no_such_delete", text)
 
 
 def _parse(cluster: Cluster, text: str) -> tuple[Revisions, str]:

@@ -16,7 +16,7 @@ class UndoDeleteBody(RestoreKeysBody):
     deletes = StrictCharField(
         max_length=MAX_DELETES_TEXT,
         help_text="Their revisions, such as `41` or `41,57-60`, or the ID of a "
-        "rename. `last` is the last one under the prefix with missing keys.",
+        "rename. `last` is the newest one under the prefix.",
     )
     snapshot = optional_text(
         "The ID of a snapshot, whose history is then used.", max_length=36

@@ -5,13 +5,13 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from clusters.core.errors import SpecError, field_problem
+from clusters.core.errors import SpecError, field_error, field_problem
 from clusters.core.keyspace.encoding import common_prefix, key_from_text, key_to_text
 from clusters.core.keyspace.errors import REVISION_COMPACTED
 from clusters.core.keyspace.revisions import Revisions
 from clusters.core.text import NOTHING, Text, join_sentences, say, say_count
 
-# In place of revisions: the last delete that has not been undone
+# In place of revisions: the newest delete
 LAST = "last"
 # In the progress of a rename: the revisions at which it deleted old keys
 DELETED_AT = "deleted_at"
@@ -121,6 +121,39 @@ class FoundDeletes:
     def last(self) -> DeleteView | None:
         """Return the last delete that has not been undone."""
         return next((one for one in self.deletes if one.missing), None)
+
+    def choose_last(self, revision: int, *, changed: bool) -> Revisions:
+        """Return the newest delete up to a revision, if that takes no guess.
+
+        An earlier delete may have been deliberate, so it never stands in.
+        """
+        deletes = [one for one in self.deletes if not 0 < revision < one.last]
+        if not self.is_complete:
+            text = say(
+                "The search for the last delete did not finish. Give its revision or a "
+                "longer prefix, or try again."
+            )
+        elif deletes and (changed or deletes[0].missing):
+            if not deletes[0].is_loop:
+                return deletes[0].revisions
+            text = say(
+                "The last {count} deletes followed each other closely, and may belong "
+                "together. To undo all of them, give {all}; for only the last, {last}.",
+                count=deletes[0].keys,
+                all=deletes[0].id,
+                last=deletes[0].last,
+            )
+        elif earlier := [one.id for one in deletes if one.missing]:
+            text = say(
+                "No key of the last delete is missing. To undo an earlier delete, give "
+                "its revision: {deletes}.",
+                deletes=", ".join(earlier),
+            )
+        else:
+            text = say(
+                "No delete under this prefix was found whose keys are still missing."
+            )
+        raise field_error("deletes", "no_such_delete", text)
 
     def find_others(
         self, chosen: Revisions, returning: Collection[str]

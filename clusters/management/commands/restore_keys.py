@@ -196,8 +196,8 @@ class Command(RestoreCommand):
         if args.dry_run:
             self._print_preview(args, found.keys, **deletes_json(found))
             return ExitCode.DONE
-        if wanted.deletes.strip() == LAST and (last := found.found.last):
-            wanted = replace(wanted, deletes=last.id)  # another delete may follow
+        if wanted.deletes.strip() == LAST:  # another delete may follow
+            wanted = replace(wanted, deletes=str(found.chosen))
         operation = with_accepted_warnings(
             self,
             args,

@@ -5,6 +5,7 @@ import uuid
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from itertools import pairwise
 
 from clusters.core.backups.key_restore import KeyOutcome
 from clusters.core.keyspace.delete_loops import MAX_PAUSE_SECONDS
@@ -63,7 +64,12 @@ class DeleteRecords:
             and one.until - one.since > MAX_PAUSE_SECONDS
         )
         by_hand = (one - step for one in self._by_hand for step in (0, 1))
-        return [*sorted(rests)[-_MAX_RECORDS:], *by_hand]
+        timed = (
+            revision
+            for (revision, at), (_, later) in pairwise(sorted(self._made_at.items()))
+            if (later - at).total_seconds() > MAX_PAUSE_SECONDS
+        )
+        return [*sorted(rests)[-_MAX_RECORDS:], *by_hand, *timed]
 
     def describe(self, found: Iterable[PastDelete]) -> Iterator[DeleteView]:
         for one in found:

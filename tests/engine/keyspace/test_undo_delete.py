@@ -19,6 +19,7 @@ from clusters.core.errors import SpecError
 from clusters.engine.health import full_check
 from clusters.etcd.keyspace import past_keys, past_values
 from clusters.models import Operation
+from clusters.queries.backups import past_deletes
 from tests.engine.change_log import change_logs
 from tests.engine.change_log.test_change_log import compact, current
 from tests.engine.conftest import ACTOR
@@ -186,6 +187,54 @@ def test_an_undone_delete_with_an_ended_lease_is_not_the_last(keys):
     with pytest.raises(SpecError) as refused:
         undo_delete(ACTOR, "prod", wanted(keys, "last"))
     assert refused.value.code == "no_such_delete"
+
+
+def test_last_never_stands_for_an_earlier_delete(keys):
+    fill(keys, "fired", "config")
+    keys.delete("fired")
+    fired = current(keys)
+    keys.delete("config")
+    keys.put({"config": b"default"})
+    with pytest.raises(SpecError, match=f"give its revision: {fired}"):
+        undo_delete(ACTOR, "prod", wanted(keys, "last"))
+    keys.finish(undo_delete(ACTOR, "prod", wanted(keys, "last", changed=True)))
+    assert keys.values() == {"config": b"config"}
+
+
+def test_last_is_the_previewed_delete_although_another_followed(keys):
+    fill(keys, "mine", "theirs")
+    keys.delete("mine")
+    revision = preview_delete_undo(ACTOR, "prod", wanted(keys, "last")).keys.revision
+    keys.delete("theirs")
+    with pytest.raises(SpecError, match="newer than the preview"):
+        undo_delete(ACTOR, "prod", wanted(keys, current(keys)), revision=revision)
+    keys.finish(undo_delete(ACTOR, "prod", wanted(keys, "last"), revision=revision))
+    assert keys.values() == {"mine": b"mine"}
+
+
+def test_last_does_not_guess_that_deletes_belong_together(keys):
+    names = [f"n{number:02}" for number in range(12)]
+    fill(keys, *names)
+    keys.delete(*names)
+    last = current(keys)
+    with pytest.raises(
+        SpecError, match=f"{last - 11}-{last}; for only the last, {last}"
+    ):
+        undo_delete(ACTOR, "prod", wanted(keys, "last"))
+
+
+def test_a_pause_between_deletes_through_rest_ends_a_loop(
+    keys, ann, client, monkeypatch
+):
+    client.force_login(ann)
+    fill(keys, *(f"n{number:02}" for number in range(12)))
+    for name, kv in keys.stored().items():
+        query = f"key={keys.prefix}{name}&mod_revision={kv.mod_revision}"
+        assert client.delete(f"{API}keys/value/?{query}").status_code == 200
+    for seconds, counts in ((3600, [12]), (0, [1] * 12)):
+        monkeypatch.setattr(past_deletes, "MAX_PAUSE_SECONDS", seconds)
+        found = deleted_keys.find_deletes(ACTOR, "prod", keys.prefix)
+        assert [one.keys for one in found.deletes] == counts
 
 
 def test_a_large_delete_whose_first_keys_are_back_is_not_undone(keys, monkeypatch):
