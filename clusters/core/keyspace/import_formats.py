@@ -9,6 +9,7 @@ from dataclasses import dataclass, fields
 from decimal import Decimal
 from enum import StrEnum
 from functools import partial
+from itertools import starmap
 from typing import IO, Any, NamedTuple, Self
 
 from clusters.core.compose.decoding import UNREADABLE, detect_encoding
@@ -196,10 +197,7 @@ class KeyFile:
     ) -> Iterator[FileKey]:
         with _translating_faults(lambda: members.line):
             while members.peek():
-                for key, value, has_lease in read():
-                    if not key:
-                        raise ValueError
-                    yield FileKey(key, value, int(has_lease))
+                yield from starmap(_from_dump, read())
 
     def _read_json(self) -> Iterator[FileKey]:
         members = JsonMembers(self._file)
@@ -415,6 +413,12 @@ def _translating_faults(get_line: Callable[[], Any]) -> Iterator[None]:
         raise
     except ValueError, TypeError, KeyError, ArithmeticError:
         raise _entry_error(get_line()) from None
+
+
+def _from_dump(key: bytes, value: bytes, has_lease: int) -> FileKey:
+    if not key:
+        raise ValueError
+    return FileKey(key, value, int(has_lease))
 
 
 def _to_integer(text: str | None) -> int:

@@ -240,9 +240,8 @@ class Machines:
         return f"etcdpanel {command} {connection} {words}".rstrip()
 
     def format_set_connection(self, urls: Sequence[str], moves: Moves) -> str:
-        name = shlex.quote(self.source.cluster)
-        flags = self._format_connection(urls, moves)
-        return f"etcdpanel cluster set-connection {name} {flags}"
+        command = f"etcdpanel cluster set-connection {shlex.quote(self.source.cluster)}"
+        return f"{command} {self._format_connection(urls, moves)}"
 
     def list_current_endpoints(self, name: str) -> list[str]:
         """Return the endpoints, with that of a member that has joined elsewhere."""

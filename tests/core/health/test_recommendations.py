@@ -314,4 +314,6 @@ def test_every_threat_has_an_action():
             ActionKind.CLEAR_ALARMS,
         }
         mends |= {ActionKind.RECOVER} if code == IssueCode.SPLIT else set()
+        if code == IssueCode.FEWER_VOTERS:
+            mends = {ActionKind.REPAIR_COMMANDS}
         assert found.offer in {*mends, ActionKind.ADOPT}

@@ -21,7 +21,7 @@ from tests.up.panels import until
 pytestmark = pytest.mark.real
 
 GUIDE = Path(__file__).parents[3] / "docs/guides/hosts.md"
-EXAMPLE_LINK, EXAMPLE_SUBNET = "eth0", "192.0.2.0/24"
+EXAMPLE_LINK, EXAMPLE_SUBNET = "INTERFACE", "TRUSTED_SUBNET"
 LINK = "firewall-test"
 HOST, TRUSTED, STRANGER = "10.96.250.1", "10.96.250.2", "10.96.250.3"
 
