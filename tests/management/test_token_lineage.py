@@ -12,13 +12,15 @@ from allauth.socialaccount.models import SocialAccount
 from django.apps import apps
 from django.contrib.auth.models import User
 from django.contrib.auth.tokens import default_token_generator
+from django.core.management import call_command
 from django.utils import timezone
 from django.utils.http import urlsafe_base64_encode
 
 from clusters import actions
 from clusters.actions.accounts.restored_tokens import confirm_tokens
+from clusters.actions.accounts.users import UserRequest
 from clusters.core.errors import PanelError
-from clusters.models import ApiToken, AuditEntry, TokenOrigin
+from clusters.models import ApiToken, AuditEntry, PasswordLink, TokenOrigin
 from clusters.models.accounts.withdrawal import suspend_restored_access
 from clusters.models.operation import Via
 from clusters.web.accounts.account import ChangePassword
@@ -231,6 +233,8 @@ def test_restored_tokens_are_listed_and_confirmed_on_the_machine(root, deploy, m
 
 
 def upgrade():
+    for model in (PasswordLink, TokenOrigin):
+        model.objects.all().delete()
     module = import_module("clusters.migrations.0091_earlier_credentials")
     for operation in module.Migration.operations:
         operation.code(apps, None)
@@ -276,9 +280,70 @@ def test_the_upgrade_reads_the_origins_of_tokens_from_the_audit_log(deploy):
     make_token(child, "ci")
     actions.new_api_token(make_actor(), "ci", username="bob")
     before = list(TokenOrigin.objects.order_by("key").values())
-    TokenOrigin.objects.all().delete()
 
     upgrade()
 
     assert len(before) == 2
     assert list(TokenOrigin.objects.order_by("key").values()) == before
+
+
+@pytest.mark.parametrize("maker", ["unique", "ambiguous", "gone"])
+def test_the_upgrade_ends_all_that_the_tokens_of_a_disabled_user_made(deploy, maker):
+    if maker == "ambiguous":
+        actions.create_token("eve", "deploy")
+    child = make_token(deploy, "ci", user="root")
+    grandchild, own = make_token(child, "job"), actions.create_token("root", "own")
+    rest(child, "post", "users/bob/password-link/")
+    if maker == "gone":
+        ApiToken.objects.filter(name="deploy").delete()
+    User.objects.filter(username="eve").update(is_active=False)
+
+    upgrade()
+
+    assert list(map(works, (child, grandchild, own))) == [False, False, True]
+    assert not PasswordLink.objects.filter(user__username="bob").exists()
+
+
+def test_the_upgrade_reads_who_made_a_password_link_from_the_audit_log(root, deploy):
+    for name in ("ann", "both"):
+        User.objects.create_user(name)
+    for name in ("bob", "both"):
+        rest(deploy, "post", f"users/{name}/password-link/")
+    for name in ("ann", "both"):
+        root.post(f"{page_of(name)}password/")
+    bob = User.objects.get(username="bob")
+    actions.change_user(make_actor(), bob.pk, UserRequest(name="rob"))
+
+    upgrade()
+
+    links = PasswordLink.objects.exclude(user__is_superuser=True)
+    assert set(
+        links.values_list("user__username", "issuer__username", "made_with")
+    ) == {
+        ("ann", "root", ""),
+        ("rob", "eve", key_of(deploy)),
+    }
+
+
+def test_the_upgrade_ends_the_password_links_that_a_disabled_admin_made(root, deploy):
+    root.post(f"{page_of('bob')}password/")
+    User.objects.filter(username="root").update(is_active=False)
+
+    upgrade()
+
+    assert [link.user.username for link in PasswordLink.objects.all()] == ["eve"]
+
+
+@pytest.mark.django_db(transaction=True)
+def test_the_upgrade_runs_on_the_tables_of_the_earlier_release(deploy):
+    child, own = make_token(deploy, "ci", user="bob"), actions.create_token("root", "x")
+    rest(own, "post", "users/bob/password-link/")
+    User.objects.filter(username="eve").update(is_active=False)
+
+    try:
+        call_command("migrate", "clusters", "0088", verbosity=0)
+    finally:
+        call_command("migrate", "clusters", verbosity=0)
+
+    assert (works(child), works(own)) == (False, True)
+    assert PasswordLink.objects.get(user__username="bob").made_with == key_of(own)
