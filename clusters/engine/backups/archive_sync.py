@@ -63,7 +63,7 @@ _WATCHED = (
     _all_except(Group.permissions.through),
     _all_except(models.Restriction),
     _all_except(Authenticator, "last_used_at"),
-    _all_except(SocialAccount, "last_login", "extra_data"),
+    _all_except(SocialAccount, "last_login"),
     _all_except(models.ApiToken, "last_used", "pauses_at"),
     _all_except(models.KeptKey),
     (Installation, ["encrypted_ssh_key", "epoch"]),

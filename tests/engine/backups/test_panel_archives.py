@@ -12,6 +12,7 @@ from django.core.management import call_command
 from django.utils import timezone
 
 from clusters import actions, queries
+from clusters.actions.accounts.users import UserRequest, change_user
 from clusters.actions.backups.destinations import approve_archives
 from clusters.actions.takeover import mark_restored, take_over
 from clusters.backups.destination import SnapshotDestination
@@ -23,11 +24,13 @@ from clusters.core.backups.destinations import (
 from clusters.engine.backups import archive_sync
 from clusters.engine.backups.archive_sync import has_pending_archive
 from clusters.models import ApiToken, Cluster, Destination, Host, Installation, Member
+from clusters.models.roles import UserRole
 from clusters.models.tls.authorities import create_authority
 from clusters.queries.checkup.report import checkup_report
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.support import builders
+from tests.support.accounts.credentials import single_sign_on
 from tests.support.backups.destination_requests import destination_request
 from tests.support.backups.panel_archives import (
     PASSPHRASE,
@@ -137,6 +140,20 @@ def test_each_change_makes_an_archive_due_but_use_does_not(approved):
     Cluster.objects.update(next_check_at=now)
     Host.objects.update(check_requested_at=now)
     assert not is_due()
+
+
+def test_disabling_a_suspended_user_makes_an_archive_due_but_a_login_does_not(approved):
+    sam = single_sign_on("sam", "oncall")
+    sync_destinations()
+    single_sign_on("sam", "oncall")
+    assert not is_due()
+    single_sign_on("sam")
+    sync_destinations()
+
+    request = UserRequest(name="sam", role=UserRole.VIEWER, is_active=False)
+    change_user(ACTOR, sam.pk, request)
+
+    assert is_due()
 
 
 def test_unchanged_panel_is_archived_again_after_a_day(approved, monkeypatch):
