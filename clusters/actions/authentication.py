@@ -1,5 +1,6 @@
 """Turn etcd's authentication on and off, and read and change its users and roles."""
 
+import shlex
 from contextlib import suppress
 
 from django.db import connection
@@ -28,9 +29,10 @@ from clusters.core.errors import (
     SpecError,
 )
 from clusters.core.etcd.credentials import EtcdLogin
-from clusters.core.text import say
+from clusters.core.text import Text, join_sentences, say
 from clusters.models import AuditEntry, Cluster, Snapshot, WorkerRequest
 from clusters.models.auth import blocking_operation, known_clients, unconfirmed_error
+from clusters.models.auth_history import find_owed_roles
 from clusters.models.guards.external_rules import require_managed
 from clusters.models.secrets.credentials import encrypt_login
 from clusters.models.worker_request import WorkerRequestState
@@ -171,9 +173,23 @@ def _request_from_worker(
     if found.state == WorkerRequestState.SUCCEEDED:
         return AuthState.from_json(found.result)
     error = _find_error(found)
+    if change.password and (roles := find_owed_roles(cluster, change.name)):
+        advice = _advise_repeat(cluster, change.name, roles)
+        error.advice = join_sentences(error.advice, advice)
     if isinstance(error, BackendError):  # about the cluster, not about the caller
         raise ConflictError(error.text, code=error.code, advice=error.advice)
     raise error
+
+
+def _advise_repeat(cluster: Cluster, user: str, roles: tuple[str, ...]) -> Text:
+    return say(
+        "The user {user} was being replaced, and may be missing or lack these roles: "
+        "{roles}. To restore it, repeat the request, or run {command}.",
+        user=user,
+        roles=", ".join(roles),
+        command=f"etcdpanel etcd-user set {cluster.name} {shlex.quote(user)} "
+        "--set-password",
+    )
 
 
 def _find_error(request: WorkerRequest) -> PanelError:

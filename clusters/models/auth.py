@@ -12,6 +12,9 @@ from clusters.core.auth.clients import Clients
 from clusters.core.auth.descriptions import describe_call
 from clusters.core.errors import Unavailable
 from clusters.core.text import say
+from clusters.core.tls.client_certificates import trusted_by_any
+from clusters.core.tls.revocation import Connections
+from clusters.core.tls.temporary_certificates import LOCAL_NAME
 from clusters.core.tls_state import TlsState
 from clusters.models.certificate import ClientCertificate
 from clusters.models.cluster import Cluster
@@ -68,11 +71,19 @@ class AuthEvent(models.Model):
 
     @staticmethod
     def describe(call: AuthCall) -> dict[str, Any]:
-        """Return the `text` of a call, with the user whose password it sets."""
+        """Return the `text` of a call, with the user whose password it sets.
+
+        `models.auth_history` reads the keys `added` and `owed`.
+        """
         is_added = call.method == Method.ADD_USER and call.password
         is_set = is_added or call.method == Method.CHANGE_PASSWORD
         user = call.user if is_set else ""
-        return describe_call(call).as_json() | {"password_of": user}
+        text = describe_call(call).as_json() | {"password_of": user}
+        if call.method == Method.ADD_USER:
+            text["added"] = call.user
+        if call.restores is not None:
+            text["owed"] = {"user": call.user, "roles": list(call.restores)}
+        return text
 
     @property
     def password_of(self) -> str:
@@ -93,6 +104,10 @@ def known_clients(cluster: Cluster) -> Clients:
         expires_at__gt=timezone.now(),
     )
     rows = sorted(set(valid.values_list("name", "for_gateway")))
+    # etcd checks a certificate only at the handshake, so invalid ones count too.
+    local = issued.filter(name=LOCAL_NAME, for_gateway=False)
+    connected = local.exclude(connections=Connections.CLOSED)
+    generations = set(connected.values_list("authority__generation", flat=True))
     supplied = cluster.authorities.filter(generation__in=tls.trusted, is_supplied=True)
     try:
         login = cluster.login
@@ -104,6 +119,9 @@ def known_clients(cluster: Cluster) -> Clients:
         names=tuple(name for name, for_gateway in rows if not for_gateway),
         gateway_names=tuple(name for name, for_gateway in rows if for_gateway),
         had_certificates=bool(rows) or issued.exists(),
+        shares_local_name=bool(
+            generations and generations & trusted_by_any(cluster.to_spec())
+        ),
         has_supplied_ca=supplied.exists(),
         is_adopted=bool(cluster.adopted),
         panel_user=login.user if login else "",

@@ -28,6 +28,7 @@ class AuthCall:
     """One call; each method uses only some of the fields.
 
     A user that is added without a password cannot log in with one, not even "".
+    A user that is deleted only to be added again has its roles in `restores`.
     """
 
     method: Method
@@ -35,6 +36,7 @@ class AuthCall:
     role: str = ""
     password: str = field(default="", repr=False)
     permission: Permission = FULL_ACCESS
+    restores: tuple[str, ...] | None = None
 
 
 def predict(state: AuthState, *calls: AuthCall) -> AuthState:

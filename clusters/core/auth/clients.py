@@ -19,6 +19,7 @@ class Clients:
     `names` and `gateway_names` are those of its valid certificates with and without a
     common name. `had_certificates` includes revoked and expired ones, whose connections
     may still be open. `panel_user` is the user of the panel's stored credentials.
+    `shares_local_name` means that a client may be connected as the panel's local user.
     """
 
     tls: TlsMode
@@ -26,6 +27,7 @@ class Clients:
     names: tuple[str, ...] = ()
     gateway_names: tuple[str, ...] = ()
     had_certificates: bool = False
+    shares_local_name: bool = False
     has_supplied_ca: bool = False
     is_adopted: bool = False
     panel_user: str = ""
@@ -51,6 +53,15 @@ def enabling_warnings(clients: Clients, state: AuthState) -> Iterator[Problem]:
     """Yield a warning for each kind of client that enabling would affect."""
     if refused := clients.without_access(state):
         yield refused_certificates_warning(refused)
+    if clients.shares_local_name and ROOT in state.users.get(LOCAL_NAME, ()):
+        text = say(
+            "The user {name} has the role root, so a client whose certificate has that "
+            "name can administer the cluster, even on a connection from before it was "
+            "revoked or expired. To prevent that, remove the user ({remove}).",
+            name=LOCAL_NAME,
+            remove=f"etcdpanel etcd-user remove {clients.cluster} {LOCAL_NAME}",
+        )
+        yield warning("certificate_becomes_root", text)
     if clients.gateway_names:
         text = say(
             "Clients with these gateway certificates will be refused until they log "

@@ -27,6 +27,10 @@ class AuthState:
         roles = self.users.get(user, ())
         return any(role == ROOT or self.roles.get(role) for role in roles)
 
+    def has_role(self, role: str) -> bool:
+        """Return whether the role can be granted; root need not exist for that."""
+        return role == ROOT or role in self.roles
+
     def permissions_of(self, user: str) -> tuple[Permission, ...]:
         roles = self.users.get(user, ())
         if ROOT in roles:

@@ -35,6 +35,7 @@ from clusters.models import (
     StepRecord,
     SupersededMember,
 )
+from clusters.models.auth_history import forget_history
 from clusters.models.backups.panel_settings import keep_last_settings
 from clusters.models.external_clusters.examinations import store_examination
 from clusters.models.operation import OperationKind, OperationState
@@ -256,6 +257,7 @@ def _save_restored_identity(
     RevisionTime.save_until(cluster)
     Observation.objects.filter(Q(cluster=cluster) | Q(member__cluster=cluster)).delete()
     AuthObservation.objects.filter(cluster=cluster).delete()
+    forget_history(cluster)
 
 
 def _apply_step(

@@ -4,11 +4,15 @@ from contextlib import suppress
 
 import pytest
 from django.core.management import call_command
+from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.actions import authentication, worker_requests
 from clusters.actions.authentication import change_auth, read_auth
-from clusters.actions.tls.client_certificates import issue_certificate
+from clusters.actions.tls.client_certificates import (
+    issue_certificate,
+    revoke_certificate,
+)
 from clusters.core.auth.change import AuthChange, ChangeKind
 from clusters.core.auth.permissions import FULL_ACCESS, build_permission
 from clusters.core.errors import ConflictError, PanelError, SpecError
@@ -16,7 +20,14 @@ from clusters.core.interrupts import interruptible
 from clusters.engine import sweep
 from clusters.engine.worker_requests import answer_request
 from clusters.etcd.fake_auth_store import FakeAuthStore
-from clusters.models import AuthEvent, Cluster, Operation, Snapshot, WorkerRequest
+from clusters.models import (
+    AuthEvent,
+    ClientCertificate,
+    Cluster,
+    Operation,
+    Snapshot,
+    WorkerRequest,
+)
 from clusters.queries.advisory import collect_advisory
 from clusters.queries.authentication import auth_events, is_auth_enabled
 from tests.engine.conftest import ACTOR
@@ -277,3 +288,44 @@ def test_enabling_keeps_the_access_of_etcdctl_or_says_that_it_ends(
         )
     assert state.users.get("panel") == roles
     assert ("etcdctl_denied" in [note.code for note in found]) == noted
+
+
+@pytest.mark.parametrize(
+    ("connections", "roles"),
+    [("", None), ("open", None), ("closing", None), ("closed", ("root",))],
+)
+def test_a_revoked_certificate_that_may_be_connected_does_not_become_root(
+    form, connections, roles
+):
+    form(tls=True)
+    serial = issue_certificate(ACTOR, "a", name="panel").serial
+    revoke_certificate(ACTOR, "a", serial, no_restart=True)
+    ClientCertificate.objects.update(connections=connections)
+
+    assert enable().users.get("panel") == roles
+
+
+def test_an_expired_certificate_does_not_become_root(form):
+    form(tls=True)
+    issue_certificate(ACTOR, "a", name="panel")
+    ClientCertificate.objects.update(expires_at=timezone.now())
+
+    assert "panel" not in enable().users
+
+
+def test_the_name_of_the_panels_user_stays_reserved_after_disabling(form):
+    form(tls=True)
+    enable()
+    disable()
+
+    with pytest.raises(SpecError, match="reserved"):
+        issue_certificate(ACTOR, "a", name="panel")
+
+
+def test_enabling_warns_if_a_certificate_has_the_name_of_the_panels_root_user(form):
+    form(tls=True)
+    issue_certificate(ACTOR, "a", name="panel")
+    change("add_user", "panel", no_password=True, grant_roles=("root",))
+
+    assert refusal("enable", accept=GATEWAY) == "certificate_becomes_root"
+    assert change("enable", accept=(*GATEWAY, "certificate_becomes_root")).enabled
