@@ -320,6 +320,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "users_not_compared": _("the users may change"),
     "gateway_needs_password": _("gateway clients need a password"),
     "go_clients_must_restart": _("Go clients may need a restart"),
+    "certificate_becomes_root": _("a client may become root"),
     "unknown_certificates": _("other certificates may be refused"),
     "anonymous_clients_refused": _("clients without a password are refused"),
     "passwords_in_clear_text": _("passwords are sent in clear text"),

@@ -64,10 +64,10 @@ def issue_certificate(
     if problems := tuple(validate_request(name, days)):
         raise SpecError(problems)
     require_issuer(cluster)
+    # The last known state: issuing must work without a worker or a quorum.
+    read_unknown_auth(actor, cluster_name)
+    _refuse_panel_user(cluster_name, "" if for_gateway else name)
     if is_auth_enabled(cluster_name):
-        # The last known state: issuing must work without a worker or a quorum.
-        read_unknown_auth(actor, cluster_name)
-        _refuse_panel_user(cluster_name, "" if for_gateway else name)
         report_advisory(
             find_certificate_warnings(cluster_name, name, for_gateway=for_gateway)
         )

@@ -29,7 +29,7 @@ def certificate_warnings(
     name: str, clients: Clients, state: AuthState, *, for_gateway: bool
 ) -> Iterator[Problem]:
     """Yield a warning if, with authentication on, the certificate could do nothing."""
-    others = state.users.keys() - {ROOT, clients.panel_user}
+    others = state.users.keys() - {ROOT, LOCAL_NAME, clients.panel_user}
     if for_gateway and not any(map(state.has_access, others)):
         text = say(
             "Authentication is on, so a client with a gateway certificate also needs a "

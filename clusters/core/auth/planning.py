@@ -47,6 +47,8 @@ class PlanningContext:
     `panel_login` is the user to create for the panel when enabling without TLS.
     `has_keys` is false only if etcd has just reported that there are none. `folders`
     are those of the change's single keys that do not exist, but have keys under them.
+    `has_password` means that the panel added the change's user with one. `owed_roles`
+    are those that it lacks, unless None, because replacing it was interrupted.
     """
 
     state: AuthState
@@ -54,6 +56,8 @@ class PlanningContext:
     panel_login: EtcdLogin | None = None
     has_keys: bool = True
     folders: frozenset[bytes] = frozenset()
+    has_password: bool = False
+    owed_roles: tuple[str, ...] | None = None
 
     @property
     def sign_of_clients(self) -> Text | None:
@@ -62,11 +66,34 @@ class PlanningContext:
 
 def plan_calls(change: AuthChange, now: PlanningContext) -> tuple[AuthCall, ...]:
     """Return the calls in order; raise PanelError, also for unaccepted warnings."""
+    is_missing = change.name not in now.state.users
+    now = _before_interruption(change, now)
     calls = tuple(_PLANNERS[change.kind](change, now))
     found = tuple(_warnings(change, now, predict(now.state, *calls)))
     if problems := unaccepted_problems(found, change.accept):
         raise SpecError(problems)
-    return calls
+    return tuple(call for call in calls if not is_missing or call.restores is None)
+
+
+def _before_interruption(change: AuthChange, now: PlanningContext) -> PlanningContext:
+    """Plan a repeat as if the half-replaced user still had all its roles."""
+    is_repeat = change.kind == ChangeKind.ADD_APPLICATION or (
+        change.kind == ChangeKind.CHANGE_USER and change.password
+    )
+    if now.owed_roles is None or not is_repeat:
+        return now
+    users = dict(now.state.users)
+    users[change.name] = tuple(sorted({*users.get(change.name, ()), *now.owed_roles}))
+    return replace(now, state=replace(now.state, users=users))
+
+
+def plan_replacement(state: AuthState, user: str, password: str) -> Iterator[AuthCall]:
+    """Delete the user, and add it with the password and the same roles."""
+    roles = state.users[user]
+    yield AuthCall(Method.DELETE_USER, user, restores=roles)
+    yield AuthCall(Method.ADD_USER, user, password=password)
+    for role in roles:
+        yield AuthCall(Method.GRANT_ROLE, user, role)
 
 
 def plan_first_enabling(
@@ -135,7 +162,7 @@ def _needs_local_user(now: PlanningContext) -> bool:
     """
     clients = now.clients
     is_shared = (
-        LOCAL_NAME in clients.names or clients.has_supplied_ca or clients.is_adopted
+        clients.shares_local_name or clients.has_supplied_ca or clients.is_adopted
     )
     has_roles = now.state.users.get(LOCAL_NAME)
     return clients.tls == TlsMode.ON and not (is_shared or has_roles)
@@ -193,7 +220,7 @@ def _change_user(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]
     if change.password:
         if user == now.clients.panel_user:
             raise _panel_user_error(user)
-        yield from _set_password(now.state, user, change.password)
+        yield from _set_password(now, user, change.password)
     yield from _grant_roles(change, now.state)
     for role in dict.fromkeys(change.revoke_roles):
         if role in granted:
@@ -202,21 +229,22 @@ def _change_user(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]
             raise field_error("roles", "no_such_role", _no_such_role(role))
 
 
-def _set_password(state: AuthState, user: str, password: str) -> Iterator[AuthCall]:
+def _set_password(now: PlanningContext, user: str, password: str) -> Iterator[AuthCall]:
     """Make the password work, or leave it to a login that shows whether it does.
 
     etcd does not tell that a user was added without a password, and ignores a new one.
-    While authentication is off, no login can be tried, but the user can be replaced.
+    While authentication is off, no login can be tried, so a user that may have none is
+    replaced.
     """
-    if state.enabled:
+    if now.owed_roles is None and (now.state.enabled or now.has_password):
         yield AuthCall(Method.CHANGE_PASSWORD, user, password=password)
     else:
-        yield from _recreate_user(state, user, password, state.users[user])
+        yield from plan_replacement(now.state, user, password)
 
 
 def _grant_roles(change: AuthChange, state: AuthState) -> Iterator[AuthCall]:
     for role in dict.fromkeys(change.grant_roles):
-        if role != ROOT and role not in state.roles:
+        if not state.has_role(role):
             raise field_error("roles", "no_such_role", _no_such_role(role))
         if role not in state.users.get(change.name, ()):
             yield AuthCall(Method.GRANT_ROLE, change.name, role)
@@ -288,8 +316,8 @@ def _add_application(change: AuthChange, now: PlanningContext) -> Iterator[AuthC
         raise _panel_user_error(name)
     if is_application(name, state):
         _require_same_prefix(change, now)
-        if change.password:
-            yield from _recreate_user(state, name, change.password, state.users[name])
+        if change.password or now.owed_roles is not None:
+            yield from _set_password(now, name, change.password or "")
         return
     _require_application_name(change, now)
     if name not in state.roles:

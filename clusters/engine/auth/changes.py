@@ -1,6 +1,7 @@
 """Carry out one request about authentication, on the state that etcd reports now."""
 
 import secrets
+from collections import deque
 
 from django.db import transaction
 from django.utils import timezone
@@ -8,7 +9,7 @@ from django.utils import timezone
 from clusters.core.auth.calls import AuthCall, Method, predict
 from clusters.core.auth.change import AuthChange, ChangeKind
 from clusters.core.auth.permissions import Scope
-from clusters.core.auth.planning import PlanningContext, plan_calls
+from clusters.core.auth.planning import PlanningContext, plan_calls, plan_replacement
 from clusters.core.auth.state import PANEL_USER, AuthState
 from clusters.core.errors import (
     BackendError,
@@ -24,6 +25,12 @@ from clusters.engine.auth.members import connect_to_serving_member
 from clusters.etcd.auth_store import AuthStore
 from clusters.models import AuthEvent, AuthObservation, Cluster, WorkerRequest
 from clusters.models.auth import blocking_operation, known_clients, unconfirmed_error
+from clusters.models.auth_history import (
+    find_owed_roles,
+    find_replacements,
+    settle_replacements,
+    was_added_with_password,
+)
 from clusters.models.guards.panel_state import require_active_panel
 from clusters.models.secrets.credentials import LoginLostError, encrypt_login
 
@@ -50,24 +57,58 @@ def answer(request: WorkerRequest) -> AuthState:
         has_keys = connection.snapshots(member).keys(0) > 0
     single = (p.keys.key for p in change.grant if p.keys.scope == Scope.KEY)
     folders = frozenset(filter(store.is_folder, single))
-    now = PlanningContext(state, known_clients(cluster), login, has_keys, folders)
+    settle_replacements(find_replacements(cluster), state)
+    now = PlanningContext(
+        state,
+        known_clients(cluster),
+        login,
+        has_keys,
+        folders,
+        has_password=was_added_with_password(cluster, change.name),
+        owed_roles=find_owed_roles(cluster, change.name),
+    )
     calls = plan_calls(change, now)
-    is_enabling = any(call.method == Method.ENABLE for call in calls)
-    kind = ChangeKind.ENABLE if is_enabling else change.kind
     if login is not None:
         # Before any call: whenever this worker dies, the panel has the password.
         with transaction.atomic():
-            _require_current(request, kind)
+            _require_current(request, _effective_kind(change, calls))
             rows = Cluster.objects.filter(pk=cluster.pk)
             rows.update(sealed_login=encrypt_login(login))
         store = _open_store(cluster)
-    for call in calls:
+    return _apply_all(request, change, store, state, calls)
+
+
+def _apply_all(
+    request: WorkerRequest,
+    change: AuthChange,
+    store: AuthStore,
+    state: AuthState,
+    calls: tuple[AuthCall, ...],
+) -> AuthState:
+    """Make the calls, and keep track of the roles that a replaced user still lacks."""
+    cluster, kind = request.target, _effective_kind(change, calls)
+    unfinished, pending = find_replacements(cluster), deque(calls)
+    if change.kind in {ChangeKind.ADD_USER, ChangeKind.REMOVE_USER}:
+        unfinished = settle_replacements(unfinished, state, abandoned=change.name)
+    while pending:
+        call = pending.popleft()
         _require_current(request, kind)
         _apply(request, store, call)
         state = predict(state, call)
         store_state(cluster, state)
-        _verify_password(store, state, call)
+        if call.restores is not None:
+            unfinished = find_replacements(cluster)
+        unfinished = settle_replacements(unfinished, state)
+        if _is_password_ignored(store, state, call):
+            if change.kind != ChangeKind.ADD_APPLICATION:
+                raise _certificate_only_error(call.user)
+            pending += plan_replacement(state, call.user, call.password)
     return state
+
+
+def _effective_kind(change: AuthChange, calls: tuple[AuthCall, ...]) -> ChangeKind:
+    is_enabling = any(call.method == Method.ENABLE for call in calls)
+    return ChangeKind.ENABLE if is_enabling else change.kind
 
 
 def _open_store(cluster: Cluster) -> AuthStore:
@@ -138,14 +179,17 @@ def _apply(request: WorkerRequest, store: AuthStore, call: AuthCall) -> None:
     events.update(is_confirmed=True)
 
 
-def _verify_password(store: AuthStore, state: AuthState, call: AuthCall) -> None:
-    """Raise if etcd ignored a new password, as it does for a user without one."""
+def _is_password_ignored(store: AuthStore, state: AuthState, call: AuthCall) -> bool:
+    """Return whether etcd ignored a new password, as it does for a user without one."""
     if call.method != Method.CHANGE_PASSWORD or not state.enabled:
-        return
-    if not store.accepts(EtcdLogin(user=call.user, password=call.password)):
-        text = say(
-            "{user} was added without a password, and etcd cannot give it one. Add "
-            "another user with a password instead.",
-            user=call.user,
-        )
-        raise SpecError([Problem(field="password", code="certificate_only", text=text)])
+        return False
+    return not store.accepts(EtcdLogin(user=call.user, password=call.password))
+
+
+def _certificate_only_error(user: str) -> SpecError:
+    text = say(
+        "{user} was added without a password, and etcd cannot give it one. Add "
+        "another user with a password instead.",
+        user=user,
+    )
+    return SpecError([Problem(field="password", code="certificate_only", text=text)])
