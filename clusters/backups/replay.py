@@ -53,7 +53,7 @@ class Replay:
                 describe_compacted(self.revision, error.revision),
                 code=REVISION_COMPACTED,
                 advice=say(
-                    "That one lacks the keys that were deleted before it. Only an "
+                    "That revision lacks the keys that were deleted before it. Only an "
                     "earlier snapshot can have them."
                 ),
             ) from error

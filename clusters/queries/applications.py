@@ -80,7 +80,7 @@ def application_view(cluster_name: str, added: AddedApplication) -> ApplicationV
 def describe_application(application: Application) -> str:
     """Say what it may do, and whether that suffices for the examples."""
     note = say(
-        "The examples write and read the key {key}, which that does not allow.",
+        "That does not allow the examples to write and read the key {key}.",
         key=application.example_key,
     )
     text = join_sentences(

@@ -15,8 +15,13 @@ SAFER_DEFAULTS = {
     "clusters.actions.create_cluster is_retry: gone",
     "clusters.actions.issue_certificate accept: gone",
 }
-# It used to take only one short code.
-WIDENED = {"POST /api/v1/snapshots/ query accept: maxLength 300, was any"}
+WIDENED = {
+    # It used to take only one short code.
+    "POST /api/v1/snapshots/ query accept: maxLength 300, was any",
+    # Only for an etcd user who may not count the keys, and whose request used to fail.
+    "POST /api/v1/clusters/{name}/keys/copy/ 200.others: may be null now",
+    "POST /api/v1/clusters/{name}/keys/import/ 200.others: may be null now",
+}
 
 
 def unintended(changes):

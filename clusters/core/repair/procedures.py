@@ -79,7 +79,7 @@ def _list_member_steps(
         endpoints = machines.list_current_endpoints(name)
         connection = list(steps.connection_steps(machines, endpoints))
         if connection:
-            unseen = say("If this succeeds, end after the next step.")
+            unseen = say("If this succeeds, run only the next step, and then stop.")
         text = promote.description if answers else unseen
         yield from steps.login_steps(machines)
         yield replace(promote, description=text)

@@ -59,7 +59,7 @@ from clusters.queries.texts import translate
 class Command(RestoreCommand):
     """Compares the selected keys, then writes them while the cluster serves."""
 
-    help = gettext_noop("Restore single keys from a snapshot, without downtime.")
+    help = gettext_noop("Undo a delete, or restore single keys, without downtime.")
     examples = (
         "shop --prefix /config/ --undo-delete last --dry-run",
         "shop --prefix /config/ --dry-run",
