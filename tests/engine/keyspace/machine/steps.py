@@ -79,11 +79,14 @@ class Machine:
             model.revoke(lease, self.read_revision())
             self.say(f"the other client revokes {lease}")
         elif model.keys and self.chance(0.25):
-            client.delete(key := self.choose_key())
-            model.delete([key], self.read_revision())
-            self.say(f"the other client deletes {key}")
+            self.other_delete(self.choose_key())
         else:
             self.other_put(self.rng.choice(self.names))
+
+    def other_delete(self, key):
+        self.etcd.client.delete(key)
+        self.model.delete([key], self.read_revision())
+        self.say(f"the other client deletes {key}")
 
     def other_put(self, key):
         lease = 0
@@ -144,7 +147,8 @@ class Machine:
         tab.submit("Save", value=value, **typed)
 
     def delete_key(self):
-        if key := self.choose_key():
+        nested = sorted(k for k in self.model.keys if len(self.model.under(k)) > 1)
+        if key := self.rng.choice([*nested, self.choose_key()]):
             return self.delete(self.open_key(key).follow("Delete…"), [key])
         return False
 
@@ -169,6 +173,8 @@ class Machine:
         if not is_refused:
             self.model.delete(keys, revision := str(self.read_revision()))
             self.undos.append((tab, revision))
+            for key in self.model.under(keys[0]):  # the likeliest to be mixed up
+                self.other_delete(key)
 
     def undo(self):
         if not self.undos:
