@@ -27,7 +27,11 @@ from clusters.form_edits import EditForm
 from clusters.models.roles import is_viewer, role_of
 from clusters.queries.accounts import ROLES
 from clusters.queries.login_methods import is_oidc_user
-from clusters.queries.revocations import build_disabling_note, describe_others_tokens
+from clusters.queries.revocations import (
+    build_demotion_notes,
+    build_disabling_note,
+    describe_others_tokens,
+)
 from clusters.queries.texts import translate
 
 
@@ -164,6 +168,9 @@ class PanelUserAdmin(_AccessAdmin, UserAdmin):
         if change and "is_active" in form.changed_data and not obj.is_active:
             note = build_disabling_note(obj.pk, obj.username)
             messages.warning(request, translate(note.text))
+        elif change and "is_superuser" in form.changed_data and not obj.is_superuser:
+            for note in build_demotion_notes(obj.pk):
+                messages.warning(request, translate(note.text))
         # A login or another admin may have changed the row since it was read.
         columns = {field.name for field in self.opts.concrete_fields}
         obj.save(update_fields=columns & set(form.changed_data) if change else None)

@@ -1,4 +1,4 @@
-"""What else ends when a token is revoked, or a user is disabled or deleted."""
+"""What else ends when a token is revoked, or a user loses access."""
 
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
@@ -10,7 +10,12 @@ from django.utils import timezone
 from clusters.core.errors import Problem, advisory_problem
 from clusters.core.text import NOTHING, Text, join_sentences, say
 from clusters.models import ApiToken, PasswordLink, TokenOrigin
-from clusters.models.accounts.lineage import find_existing, find_family, find_user_keys
+from clusters.models.accounts.lineage import (
+    find_delegated_keys,
+    find_existing,
+    find_family,
+    find_user_keys,
+)
 from clusters.queries.account_details import TokenDetails, token_details
 
 
@@ -86,6 +91,22 @@ def build_disabling_note(user_id: int, name: str) -> Problem:
     )
     text = join_sentences(text, describe_others_tokens(user_id))
     return advisory_problem("is_active", "access_ended", text)
+
+
+def build_demotion_notes(user_id: int) -> list[Problem]:
+    """Return what to say once a user is no admin any more. Call it before that."""
+    links = PasswordLink.objects.filter(issuer_id=user_id).exclude(user_id=user_id)
+    others = _describe_tokens(find_delegated_keys(user_id))
+    ended_links = say("The password links that this user made for others have ended.")
+    ended_tokens = say(
+        "These tokens of other users were made with this user's tokens, and have "
+        "ended: {tokens}.",
+        tokens=_name_tokens(others),
+    )
+    text = join_sentences(
+        ended_links if links.exists() else NOTHING, ended_tokens if others else NOTHING
+    )
+    return [advisory_problem("role", "access_ended", text)] if text else []
 
 
 def describe_descendants(revocation: Revocation) -> Text:

@@ -57,6 +57,23 @@ def page_of(name):
     return f"/users/{User.objects.get(username=name).pk}/"
 
 
+def test_a_former_admin_keeps_no_access_through_others(deploy, manage):
+    own, delegated = make_token(deploy, "own"), make_token(deploy, "ci", user="root")
+    descendant = make_token(delegated, "next", user="eve")
+    rest(deploy, "post", "users/root/password-link/")
+
+    done = manage("change_user", "eve", "--role", "viewer")
+
+    assert f"have ended: {key_of(delegated)} (root)." in done.out + done.err
+    assert [works(t) for t in (deploy, own, delegated, descendant)] == [
+        True,
+        True,
+        False,
+        False,
+    ]
+    assert not PasswordLink.objects.exists()
+
+
 def test_each_confirmation_names_the_owner_and_what_else_ends(root, deploy, manage):
     child = key_of(make_token(deploy, "<b>ci", user="bob"))
     rest(deploy, "post", "users/bob/password-link/")

@@ -18,7 +18,7 @@ from clusters.models import Restriction
 from clusters.models.roles import UserRole, role_of
 from clusters.queries.advisory import report_advisory
 from clusters.queries.login_methods import oidc_user_ids
-from clusters.queries.revocations import build_disabling_note
+from clusters.queries.revocations import build_demotion_notes, build_disabling_note
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -54,6 +54,8 @@ def change_user(actor: Actor, user_id: int, request: UserRequest) -> User:
         )
         ends_access = user.is_active and not is_active
         notes = [build_disabling_note(user.pk, request.name)] if ends_access else []
+        if is_active and user.is_superuser and request.role != UserRole.SUPERUSER:
+            notes = build_demotion_notes(user.pk)
         _save_user(user, replace(request, is_active=is_active))
     report_advisory(notes)
     return user

@@ -43,6 +43,13 @@ def find_user_keys(user_id: int) -> set[str]:
     return {*own, *origins.values_list("made_with", flat=True)}
 
 
+def find_delegated_keys(user_id: int) -> set[str]:
+    """Return the keys of other users' tokens that descend from this user's."""
+    own = find_user_keys(user_id)
+    others = ApiToken.objects.exclude(user_id=user_id)
+    return find_family(own).intersection(others.values_list("token_key", flat=True))
+
+
 def find_existing(keys: Collection[str]) -> list[str]:
     """Return those keys whose tokens exist. A long rotation has too many for SQL."""
     existing = ApiToken.objects.values_list("token_key", flat=True)

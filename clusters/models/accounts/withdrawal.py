@@ -1,4 +1,4 @@
-"""End credentials for good. Any code that disables or deletes a user passes here."""
+"""End credentials for good. Disabling, demoting or deleting a user passes here."""
 
 from collections.abc import Collection
 
@@ -8,7 +8,12 @@ from django.db.models import Q
 from django.db.models.signals import post_save, pre_delete, pre_save
 from django.dispatch import receiver
 
-from clusters.models.accounts.lineage import find_existing, find_family, find_user_keys
+from clusters.models.accounts.lineage import (
+    find_delegated_keys,
+    find_existing,
+    find_family,
+    find_user_keys,
+)
 from clusters.models.accounts.sessions import end_sessions
 from clusters.models.api_token import ApiToken
 from clusters.models.password_link import PasswordLink
@@ -64,6 +69,18 @@ def _end_access_before_enabling(
     disabled = User.objects.filter(pk=instance.pk, is_active=False)
     if is_saved and instance.pk and instance.is_active and disabled.exists():
         end_access(instance)
+
+
+@receiver(pre_save, sender=User)
+def _end_delegated_access(
+    instance: User, update_fields: Collection[str] | None, **_: object
+) -> None:
+    """A former admin has seen the tokens and links that they made for others."""
+    is_saved = update_fields is None or "is_superuser" in update_fields
+    admin = User.objects.filter(pk=instance.pk, is_superuser=True)
+    if is_saved and instance.pk and not instance.is_superuser and admin.exists():
+        end_tokens(find_delegated_keys(instance.pk))
+        PasswordLink.objects.filter(issuer=instance).exclude(user=instance).delete()
 
 
 @receiver(pre_delete, sender=User)
