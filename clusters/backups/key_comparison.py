@@ -143,6 +143,7 @@ def describe_pair(pair: KeyPair, live: RevisionKeys) -> ComparedKey:
         live_size=None if pair.live is None else len(pair.live.value),
         lease_expired=_has_expired_lease(pair, pair.state, live),
         has_live_lease=bool(pair.live_lease),
+        had_lease=bool(pair.stored and pair.stored.lease),
     )
 
 

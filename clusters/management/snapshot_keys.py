@@ -83,7 +83,8 @@ def key_table(keys: Sequence[ComparedKey]) -> list[str]:
 
 
 def _key_row(key: ComparedKey) -> tuple[str, ...]:
-    state = _("%s, has a lease") % key.state if key.has_live_lease else key.state
+    is_leased = key.has_live_lease or key.had_lease
+    state = _("%s, has a lease") % key.state if is_leased else key.state
     sizes = (key.snapshot_size, key.live_size)
     return (
         _("%s, lease expired") % key.state if key.lease_expired else state,

@@ -21,7 +21,7 @@ from clusters.actions.lookup import find_cluster
 from clusters.actions.policy import Policy, action
 from clusters.actions.submission import Actor, run_idempotent
 from clusters.actions.token_scope import TokenScope, require_token_scope
-from clusters.core.backups.key_comparison import KeyCounts, KeyState
+from clusters.core.backups.key_comparison import ComparedKey, KeyCounts, KeyState
 from clusters.core.backups.key_restore import KeySelection
 from clusters.core.backups.key_validation import revision_problems, selection_problems
 from clusters.core.errors import SpecError, field_error
@@ -176,6 +176,8 @@ def _preview(
         text = say("These revisions deleted none of the chosen keys.")
         raise field_error("deletes", "no_such_key", text)
     require_in_snapshot(selection.keys, compared.keys)
+    if is_last:
+        _refuse_released_lock(chosen, compared.keys)
     returning = [one.key for one in compared.keys if one.state == KeyState.MISSING]
     others = found.find_others(chosen, returning)
     return DeleteUndoPreview(
@@ -190,6 +192,19 @@ def _preview(
             *describe_others(others, has_more=found.has_more and bool(others)),
         ),
     )
+
+
+def _refuse_released_lock(last: Revisions, keys: Sequence[ComparedKey]) -> None:
+    """Refuse `last` for a delete of only leased keys: clients make those routinely."""
+    if all(one.had_lease for one in keys):
+        text = say(
+            "The last delete removed only keys with a lease, such as {key}, so a "
+            "client may have released a lock. Give a longer prefix or, to undo it "
+            "anyway, its revision: {deletes}.",
+            key=keys[0].key,
+            deletes=str(last),
+        )
+        raise field_error("deletes", "no_such_delete", text)
 
 
 def _parse(cluster: Cluster, text: str) -> tuple[Revisions, str]:

@@ -24,6 +24,7 @@ class ComparedKeyAnswer(Answer):
         "The key is missing or changed, and its lease no longer exists."
     )
     has_live_lease = described("The key has a lease in the cluster.")
+    had_lease = described("The key has a lease in the snapshot, and returns with it.")
 
 
 @derived_from(KeyCounts, exclude=["changed_leased_expired"])

@@ -38,7 +38,7 @@ class ComparedKey:
 
     `lease_expired` means that the key is missing or changed, and that the cluster no
     longer has the lease to which it is attached in the snapshot. `has_live_lease` means
-    that the key has a lease in the cluster.
+    that the key has a lease in the cluster, and `had_lease` in the snapshot.
     """
 
     key: str
@@ -47,6 +47,7 @@ class ComparedKey:
     live_size: int | None
     lease_expired: bool
     has_live_lease: bool = False
+    had_lease: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -151,7 +151,9 @@ class FoundDeletes:
             )
         else:
             text = say(
-                "No delete under this prefix was found whose keys are still missing."
+                "No delete under this prefix was found whose keys are still missing. "
+                "A compaction erases deletes from etcd's history. After one, restore "
+                "the keys from a snapshot."
             )
         raise field_error("deletes", "no_such_delete", text)
 
@@ -179,8 +181,8 @@ def describe_others(others: Sequence[DeleteView], *, has_more: bool) -> Iterator
         number = f"{count:,}"
         yield say_count(
             count,
-            "{number} more key is missing, from other deletes: {deletes}.",
-            "{number} more keys are missing, from other deletes: {deletes}.",
+            "{number} more key is missing, from another delete (ID {deletes}).",
+            "{number} more keys are missing, from other deletes (IDs {deletes}).",
             number=number if is_exact else say("About {number}", number=number),
             deletes=", ".join(one.id for one in reversed(others)),
         )

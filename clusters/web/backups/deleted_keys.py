@@ -4,8 +4,10 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any
 
+from django.contrib import messages
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
+from django.utils.translation import gettext
 
 from clusters.actions.backups.key_restore import KeyRestorePreview
 from clusters.actions.backups.past_keys import preview_past_keys
@@ -48,6 +50,12 @@ def submit_undo(request: HttpRequest, name: str) -> HttpResponse:
     data = request.POST
     ticked, shown = _split(data.getlist("delete")), _split([data["shown_deletes"]])
     if "choose" in data or set(ticked) != set(shown):
+        if "choose" not in data:
+            text = gettext(
+                "Nothing was written, because you changed the fields. Check the new "
+                "preview."
+            )
+            messages.warning(request, text)
         query = request.GET.copy()
         query["delete"] = ",".join(ticked)
         return redirect(f"{request.path}?{query.urlencode()}")

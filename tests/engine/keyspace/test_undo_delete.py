@@ -134,7 +134,7 @@ def test_folders_that_were_deleted_in_turn_are_listed_and_chosen(keys, visitor):
     before = keys.values()
     a, b, c = (delete_folder(keys, f"{folder}/") for folder in "abc")
     url = f"{RESTORE}?what=keys&prefix={keys.prefix}"
-    others = f"4 more keys are missing, from other deletes: {a}, {b}."
+    others = f"4 more keys are missing, from other deletes (IDs {a}, {b})."
     assert others in visitor.get(url).root.id("other-deletes").text
 
     named, done = restore(keys, visitor, url)
@@ -199,6 +199,15 @@ def test_last_never_stands_for_an_earlier_delete(keys):
         undo_delete(ACTOR, "prod", wanted(keys, "last"))
     keys.finish(undo_delete(ACTOR, "prod", wanted(keys, "last", changed=True)))
     assert keys.values() == {"config": b"config"}
+
+
+def test_last_does_not_bring_back_a_released_lock(keys, visitor):
+    keys.put({"lock": b""}, keys.client.lease(600).id)
+    keys.delete("lock")
+    with pytest.raises(SpecError, match=f"released a lock.*revision: {current(keys)}"):
+        undo_delete(ACTOR, "prod", wanted(keys, "last"))
+    page = visitor.get(RESTORE, what="keys", prefix=keys.prefix)
+    assert page.root.id("returning-keys").one("li").text.endswith("lock has a lease")
 
 
 def test_last_is_the_previewed_delete_although_another_followed(keys):
