@@ -10,7 +10,7 @@ from clusters.backups.key_pairs import KeyScope, iter_windows
 from clusters.core.errors import BackendError
 from clusters.core.text import NOTHING
 
-EMPTY_CLUSTER = SimpleNamespace(read=lambda start, end: ([], False))
+EMPTY_CLUSTER = SimpleNamespace(read_permitted=lambda keys: ([], False))
 
 
 def test_a_window_does_not_wait_for_the_next_batch():

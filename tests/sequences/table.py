@@ -461,6 +461,9 @@ STEP_DEFINITIONS = (
         keys.restore_keys, "restore_keys", HEALTHY, weight=4, interruptions=WORKER
     ),
     StepDefinition(
+        keys.undo_delete, "restore_keys", HEALTHY, weight=2, interruptions=WORKER
+    ),
+    StepDefinition(
         keys.rename_keys, "import_keys", HEALTHY, weight=1, interruptions=WORKER
     ),
     StepDefinition(

@@ -19,7 +19,7 @@ RUNS = {
         tls=True,
         sequence="snapshot revoke replace:2 rollout resize:5 prove:1 restore:1 "
         "restore-keys rewind+kill-worker@0 recover:running roll-forward connect "
-        "rename-keys import-keys compare:1 freeze:1",
+        "rename-keys import-keys undo-delete compare:1 freeze:1",
     ),
     "recovery and a full quota": Run(
         host="processes",
@@ -43,7 +43,7 @@ RUNS = {
         host="packaged",
         sequence="snapshot delete-keys snapshot restore:1 undo recover:running "
         "edit-key delete-prefix restore-keys+kill-worker@0 "
-        "rename-keys+kill-worker@0 apply delete",
+        "undo-delete+kill-worker@0 rename-keys+kill-worker@0 apply delete",
     ),
     "migration and recoveries": Run(
         host="processes",

@@ -33,6 +33,18 @@ def delete_prefix(world: World, _: str) -> None:
     _require_values(world, prefix, {"b": "1"})
 
 
+def undo_delete(world: World, _: str) -> None:
+    """Undo a delete as its answer says; a later one under that prefix must stand."""
+    prefix = _prefix(world)
+    for name in ("a/1", "a/2"):
+        _put(world, prefix + name, "old", 0)
+    undo = _delete(world, prefix)["undo"]
+    _put(world, f"{prefix}b", "new", 0)
+    _delete(world, f"{prefix}b")
+    world.change("keys/undo-delete/", undo["body"])
+    _require_values(world, prefix, {"a/1": "old", "a/2": "old"})
+
+
 def rename_keys(world: World, _: str) -> None:
     """Find keys by value and rename them; a target written since must be kept."""
     prefix = _prefix(world)
@@ -147,10 +159,10 @@ def _put(world: World, key: str, value: str, mod_revision: int) -> int:
     return int(_send(world, "PUT", _value_path(world, key), body)["revision"])
 
 
-def _delete(world: World, prefix: str) -> None:
+def _delete(world: World, prefix: str) -> Any:
     counted = world.rest.get(world.path(f"keys/count/?prefix={prefix}"))
     query = {name: counted[name] for name in ("prefix", "count", "revision")}
-    _send(world, "DELETE", world.path(f"keys/?{urlencode(query)}"))
+    return _send(world, "DELETE", world.path(f"keys/?{urlencode(query)}"))
 
 
 def _send(world: World, method: str, path: str, body: Any = None) -> Any:
