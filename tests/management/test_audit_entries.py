@@ -104,7 +104,8 @@ def find_problem(name, actor, objects, before):
         return f"it left no entry: {output.getvalue()}"
     if CANARY in serializers.serialize("json", entries):
         return "an entry contains a secret"
-    if has_written and all(entry.outcome != "succeeded" for entry in entries):
+    done = "started" if name == "test_channel" else "succeeded"  # its result follows
+    if has_written and all(entry.outcome != done for entry in entries):
         return "it changed rows without an entry of success"
     if name not in LOCAL and any(entry.user_name != actor.name for entry in entries):
         return "an entry does not name the user"

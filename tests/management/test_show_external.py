@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+from django.utils import timezone
+
 from clusters.models import Destination
 from tests.engine.external.surveys import answers_of, check_with
 
@@ -63,7 +65,8 @@ def test_the_plan_says_that_a_single_member_pauses(manage):
 
 
 def test_an_unknown_snapshot_names_only_a_destination_with_unreadable_files(manage, db):
-    Destination.objects.create(name="nas", where={"address": "s3://backups"})
+    where, now = {"address": "s3://backups"}, timezone.now()
+    Destination.objects.create(name="nas", where=where, listed_at=now)
     assert "nas" not in manage("show_restore_commands", "1f3a9c2e").err
     Destination.objects.update(unreadable_files=["a/b.json"])
     assert "nas has files" in manage("show_restore_commands", "1f3a9c2e").err

@@ -2,7 +2,7 @@
 
 from clusters.api.responses.base import Answer
 from clusters.api.responses.derived import derived_from, described
-from clusters.queries.external_details import ExternalView
+from clusters.queries.external.details import ExternalView
 
 
 @derived_from(ExternalView)

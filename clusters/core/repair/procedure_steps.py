@@ -218,7 +218,7 @@ def join_steps(
         )
         urls = machines.find_client_urls(name)[:1]
         lines = (
-            *(f"{url_variable(number)}={quote(url)}" for url in urls),
+            *(f"export {url_variable(number)}={quote(url)}" for url in urls),
             machines.format_etcdctl(machines.list_urls(voters), *add, moves=moves),
         )
         yield ManualStep(

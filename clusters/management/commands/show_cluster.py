@@ -41,7 +41,7 @@ from clusters.queries.clusters.connection_examples import (
     LOCATION_TITLES,
 )
 from clusters.queries.codes import translate_code
-from clusters.queries.external_details import ExternalView
+from clusters.queries.external.details import ExternalView
 from clusters.queries.texts import translate
 
 

@@ -2,6 +2,7 @@
 
 import uuid
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -11,8 +12,10 @@ from django.urls import reverse
 from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.named_snapshot import find_last_before_loss
 from clusters.core.errors import ConflictError
+from clusters.core.external.client_command import external_etcdctl
 from clusters.core.external.incidents import is_voter_down, repair_command
 from clusters.core.external.members import member_specs
+from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.snapshots import (
     KUBERNETES,
     OPENSHIFT,
@@ -29,13 +32,13 @@ from clusters.core.repair.restore_commands import (
 )
 from clusters.core.repair.restore_targets import RestoreTarget
 from clusters.core.text import Text, say
-from clusters.models import CheckupEvidence, Cluster, Snapshot
+from clusters.models import CheckupEvidence, Cluster, ExternalCluster, Snapshot
 from clusters.models.availability import is_here
 from clusters.models.backups.history import load_history
+from clusters.models.secrets.credentials import LoginLostError
 from clusters.queries.backups.restore_validation import unusable_problems
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.cluster_rows import observed_facts
-from clusters.queries.external_details import external_view
 from clusters.queries.texts import translate
 
 
@@ -178,7 +181,6 @@ def _read_source(
     same_source = Snapshot.objects.filter(cluster_uuid=row.cluster_uuid)
     watermark = RevisionWatermark.from_facts(observed_facts(cluster) if cluster else {})
     newest = same_source.aggregate(revision=Max("revision"))["revision"]
-    external = external_view(cluster) if cluster else None
     return RestoreSource(
         snapshot_id=str(row.pk),
         manifest=manifest,
@@ -190,9 +192,23 @@ def _read_source(
         panel_url=panel_url.rstrip("/"),
         download_path=reverse("api:snapshot_file", args=[row.pk]),
         application=find_application(row.cluster_uuid, cluster),
-        endpoints=external.endpoints if external else (),
-        connection=external.etcdctl.removeprefix("etcdctl ") if external else "",
+        endpoints=tuple(cluster.external.endpoints) if cluster else (),
+        connection=_format_connection(cluster.external) if cluster else "",
     )
+
+
+def _format_connection(external: ExternalCluster) -> str:
+    """Return etcdctl's flags; only the endpoints if the cluster's login is lost."""
+    settings = ConnectionSettings(endpoints=tuple(external.endpoints))
+    with suppress(LoginLostError):
+        settings = external.to_settings()
+    command = external_etcdctl(
+        settings.endpoints,
+        has_ca=bool(settings.ca),
+        has_certificate=bool(settings.certificate),
+        user=settings.user,
+    )
+    return command.removeprefix("etcdctl ")
 
 
 def find_application(cluster_uuid: str, cluster: Cluster | None) -> str:

@@ -12,7 +12,7 @@ from clusters.core.tls.snippets import Target
 from clusters.models import AuthObservation
 from clusters.queries.clusters.detail import ClusterPage
 from clusters.queries.clusters.locations import LocationView
-from clusters.queries.external_details import ExternalView
+from clusters.queries.external.details import ExternalView
 from clusters.queries.texts import translate
 
 

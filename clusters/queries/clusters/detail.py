@@ -35,7 +35,7 @@ from clusters.queries.clusters.locations import (
     find_taken_ports,
     load_machines,
 )
-from clusters.queries.external_details import ExternalView, external_view
+from clusters.queries.external.details import ExternalView, external_view
 from clusters.queries.health.outdated import OutdatedView, outdated_view
 from clusters.queries.hosts.placement import load_placement
 from clusters.queries.members.menus import member_menu

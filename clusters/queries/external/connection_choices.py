@@ -4,7 +4,7 @@ from clusters.core.errors import ConflictError
 from clusters.core.text import say
 from clusters.models import Host
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.external_details import ExternalView, external_view
+from clusters.queries.external.details import ExternalView, external_view
 
 
 def cluster_connection(name: str) -> ExternalView | None:

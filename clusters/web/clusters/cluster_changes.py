@@ -43,6 +43,7 @@ from clusters.web.responses import (
     get_actor,
     handle_panel_errors,
     render_error,
+    requires,
 )
 
 
@@ -63,7 +64,7 @@ def set_repair_paused(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_POST
-@handle_panel_errors
+@requires(actions.change_cluster)
 def replace_after(request: HttpRequest, name: str) -> HttpResponse:
     """Set the minutes after which lost members are replaced automatically."""
     label, now = (
@@ -92,7 +93,7 @@ def replace_after(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_POST
-@handle_panel_errors
+@requires(actions.change_cluster)
 def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
     """Set the interval in days at which database space is freed automatically."""
     label, now = _("Days between compactions"), find_cluster(name).free_space_days

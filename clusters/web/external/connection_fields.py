@@ -8,7 +8,7 @@ from django.utils.translation import gettext as _
 from clusters.core.errors import Problem
 from clusters.core.external.metrics_urls import format_metrics_urls
 from clusters.form_edits import Stored, StoredLines, StoredWords
-from clusters.queries.external_details import ExternalView
+from clusters.queries.external.details import ExternalView
 from clusters.queries.texts import translate
 from clusters.web.external.draft import Draft
 

@@ -16,8 +16,8 @@ from clusters.core.external.installers import INSTALLERS
 from clusters.core.external.metrics_urls import format_metrics_urls
 from clusters.form_edits import Edit
 from clusters.queries.external.connection_choices import tunnel_hosts
+from clusters.queries.external.details import ExternalView
 from clusters.queries.external.preview import ConnectionPreview
-from clusters.queries.external_details import ExternalView
 from clusters.queries.texts import translate
 from clusters.web.external.connection_fields import field_views
 from clusters.web.external.draft import Draft, encrypt_credentials

@@ -7,7 +7,7 @@ from clusters.core.text import say
 from clusters.models import ExternalCluster
 from tests.engine.external.surveys import check_with
 
-_REFUSED = BackendError(say("It refuses connections."), code="endpoint_refused")
+_REFUSED = BackendError(say("Try again."), code="endpoint_refused")
 
 
 def url_of(name):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.management import destinations
+from clusters.management import destinations, prompts
 from clusters.management.commands import add_destination
 from clusters.models import Destination
 from tests.management.conftest import _in_english, manage  # noqa: F401 (fixtures)
@@ -52,7 +52,7 @@ def test_declining_excludes_a_passphrase(admin_client):
 def test_a_terminal_asks_for_the_passphrase_twice(manage, monkeypatch, typed, saved):
     answers = iter(typed)
     monkeypatch.setattr(add_destination, "is_interactive", lambda _: True)
-    monkeypatch.setattr(add_destination, "read_hidden", lambda _: next(answers))
+    monkeypatch.setattr(prompts, "read_hidden", lambda _: next(answers))
 
     done = manage("add_destination", *NAS.values())
 

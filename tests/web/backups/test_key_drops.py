@@ -98,7 +98,7 @@ def test_rest_uses_the_newest_data_once_it_is_accepted(undone, api, path, body, 
     lose_members(undone.cluster)
     url = path.format(id=undone.dropped.pk) + query
     refused = api.post(url, body)
-    has_plan = query and "confirm" in body and "at" not in body
+    has_plan = query and "confirm" in body
     assert refused.status_code == (200 if has_plan else 400)
     errors = chain.from_iterable(refused.json()["errors"].values())
     (message,) = (error["message"] for error in errors if error["code"] == CODE)

@@ -37,7 +37,7 @@ UNTRANSLATED = {
     *("jq", "SCOPE", "shell", "OK"),
     # Of the sample rows
     *("root", "demo", "world", "pretended", "engine", "docker", "nginx", "pid"),
-    *("ann", "version", "is", "job"),
+    *("ann", "pg", "version", "is", "job"),
     *("REST", "API", "OpenAPI", "JSON", "RFC", "HTTP", "Bearer", "JavaScript"),
     *("URL", "ID", "IP", "DNS", "SRV", "TLS", "raft", "WAL", "UTC", "PUT"),
     *("KiB", "MiB", "GiB", "TiB", "GB", "MB", "KB", "ms", "bytes"),

@@ -1,12 +1,13 @@
 """The answers of a worker, for the pages that would ask one to read from etcd."""
 
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 from clusters.actions import authentication
 from clusters.actions.external import connect, connection
 from clusters.core.auth.permissions import Access, KeyRange, Permission
 from clusters.core.auth.state import AuthState
 from clusters.core.backups import key_comparison as comparison
+from clusters.core.backups.import_plan import PlanCounts, PlannedKey
 from clusters.core.backups.new_destination import TEST_DESTINATION
 from clusters.core.errors import ConflictError, NotFoundError, Problem
 from clusters.core.external.examination import Examination, ExaminedEndpoint
@@ -121,7 +122,7 @@ _ANSWERS = {
         other_count=3,
         other_size=99_983,
     ),
-    KeyRequest.COUNT: results.PrefixCount(**_LISTING, count=1204, keys=(KEY,)),
+    KeyRequest.COUNT: results.PrefixCount(**_LISTING, count=1204, keys=(KEY,) * 11),
     KeyRequest.ABSENT: (KEY,),
     KeyRequest.OLDEST: 1,
     KeyRequest.MEMBER_COUNT: 1204,
@@ -158,6 +159,13 @@ _ANSWERS = {
         live_value=_value().value,
     ),
 }
+_PLAN = {
+    "plan": PlanCounts(added=1, changed=1, leased_targets=1, may_change=300),
+    "planned": tuple(
+        PlannedKey(**asdict(_compared(state)), old_key=KEY, action=action)
+        for state, action in (("missing", "add"), ("changed", "change"))
+    ),
+}
 
 
 def _read(_reader, kind, host, params, **_):
@@ -169,6 +177,10 @@ def _read(_reader, kind, host, params, **_):
         read.error = no_worker_error()
     elif kind == KeyRequest.LIST and from_wire(bytes, params["prefix"]) == b"/none/":
         read.result = to_wire(replace(_ANSWERS[kind], total=0, entries=(), cursor=""))
+    elif kind == comparison.COMPARE_KEYS and "file" in params:
+        read.result = to_wire(_ANSWERS[kind]) | {
+            k: to_wire(v) for k, v in _PLAN.items()
+        }
     elif kind != KeyRequest.VALUE:
         read.result = to_wire(_ANSWERS[kind])
     elif (key := from_wire(bytes, params["key"]).decode()) == DELETED_KEY and (
