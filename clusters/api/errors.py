@@ -6,7 +6,11 @@ from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from typing import Any
 
-from django.core.exceptions import PermissionDenied, RequestDataTooBig
+from django.core.exceptions import (
+    PermissionDenied,
+    RequestDataTooBig,
+    TooManyFieldsSent,
+)
 from django.db import InterfaceError, OperationalError
 from django.http import Http404, UnreadablePostError
 from django.utils.translation import gettext
@@ -251,6 +255,11 @@ def _incomplete_body(_: Exception) -> ProblemDetails:
     )
 
 
+def _too_many_fields(_error: TooManyFieldsSent) -> ProblemDetails:
+    detail = gettext("The request has too many parameters.")
+    return ProblemDetails(status=400, code="invalid", detail=detail)
+
+
 def _database_unavailable(error: Exception) -> ProblemDetails:
     if any(message in str(error) for message in _DISK_FULL):
         return ProblemDetails(
@@ -282,6 +291,7 @@ _CONVERTERS: tuple[tuple[type[Exception], Callable[[Any], ProblemDetails]], ...]
     (Http404, _http_404),
     (PermissionDenied, _denied),
     (RequestDataTooBig, _too_large),
+    (TooManyFieldsSent, _too_many_fields),
     (UnreadablePostError, _incomplete_body),
     (NoFreeConnectionError, lambda error: _limit_reached(error.refusal)),
     (OperationalError, _database_unavailable),

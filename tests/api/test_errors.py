@@ -131,6 +131,10 @@ def test_invalid_request_id_is_replaced(api, given):
     assert len(response.headers["X-Request-ID"]) == 32
 
 
+def test_a_query_with_too_many_parameters_is_invalid(api):
+    assert_problem(api.get("/clusters/?" + "a=1&" * 1001), 400, "invalid")
+
+
 def test_internal_error_reveals_only_the_request_id(api, monkeypatch, caplog):
     def broken(**_):
         raise RuntimeError("secret: postgres://ann:pw@db")
