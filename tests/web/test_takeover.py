@@ -19,6 +19,7 @@ from tests.web.audit.test_every_route import (  # noqa: F401 (fixtures)
 
 # Logins and passwords are not actions.
 ACCOUNT_ROUTES = ("accounts/",)
+DONE = {"succeeded", "started"}
 
 
 @pytest.mark.guarantee
@@ -28,7 +29,7 @@ def test_no_route_changes_a_host_cluster_or_destination(root, parameters):  # no
         if call.route.startswith(ACCOUNT_ROUTES):
             continue
         result = send(client, call, parameters, first=mark_restored)
-        done = [e.action for e in result.entries if e.outcome == "succeeded"]
+        done = [e.action for e in result.entries if e.outcome in DONE]
         if any(map(needs_active_panel, done)) or (result.has_written and not done):
             problems[str(call)] = f"it changed rows: {done}"
         for entry in (e for e in result.entries if e.code == "awaiting_takeover"):

@@ -141,11 +141,12 @@ _ANSWERS = {
         revision=REVISION,
         cluster_id="c1",
         counts=comparison.KeyCounts(
-            missing=1, changed=1, unchanged=5, missing_lease_expired=1
+            missing=7, changed=1, unchanged=5, missing_lease_expired=1, changed_leased=1
         ),
         live_count=7,
         keys=(
             _compared("missing", lease_expired=True),
+            *(replace(_compared("missing"), key=f"/app/{n}") for n in range(6)),
             _compared("changed"),
             _compared("added"),
         ),
