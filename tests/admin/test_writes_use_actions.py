@@ -26,6 +26,7 @@ from tests.admin.conftest import end
 
 ACTION_NAMES = (
     "accept_cluster_id",
+    "accept_cluster_size",
     "accept_engine",
     "add_application",
     "add_external_store",

@@ -170,6 +170,7 @@ READS_THAT_CONFLICT = {
     "/api/v1/clusters/{name}/export/",
     "/api/v1/clusters/{name}/keys/",
     "/api/v1/clusters/{name}/keys/count/",
+    "/api/v1/clusters/{name}/keys/deletes/",
     "/api/v1/clusters/{name}/keys/diff/",
     "/api/v1/clusters/{name}/keys/export/",
     "/api/v1/clusters/{name}/keys/history/",
