@@ -133,7 +133,7 @@ def test_the_journeys_are_short(shop, record_property):
 
     page = tab.open(f"/clusters/{name}/")
     expect(page.locator("#rates .sparkline > svg")).to_be_visible()
-    assert_short(page, 175, record_property)  # with the check-up's line on TLS
+    assert_short(page, 160, record_property)
     assert_no_command_line_text(tab, name)
 
     page = tab.open(f"/clusters/{name}/")
