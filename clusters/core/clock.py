@@ -5,6 +5,8 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Self
 
+# For annotations: only this module of the core may import datetime.
+Moment = datetime
 DAY = 86_400
 # Machines' clocks may differ by this much. A later time comes from a wrong clock.
 MAX_SKEW = 15 * 60

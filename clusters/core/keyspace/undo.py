@@ -3,8 +3,8 @@
 import shlex
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
 
+from clusters.core.clock import Moment
 from clusters.core.errors import SpecError, field_error, field_problem
 from clusters.core.keyspace.encoding import common_prefix, key_from_text, key_to_text
 from clusters.core.keyspace.errors import REVISION_COMPACTED
@@ -63,8 +63,8 @@ class DeleteView:
 
     revisions: Revisions
     keys: int
-    at: datetime | None = None
-    since: datetime | None = None
+    at: Moment | None = None
+    since: Moment | None = None
     is_timed: bool = False
     rename: str = ""
     sample: tuple[str, ...] = ()
